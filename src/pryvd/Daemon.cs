@@ -28,26 +28,26 @@ namespace Pryvd;
 [SupportedOSPlatform("linux")]
 public static class Daemon
 {
-    private static readonly TimeSpan StallLimit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// A disk that does not respond for this long is considered hung. A disk that is only busy may take seconds, and a leader has
     /// stepped down by then.
     /// </summary>
-    private static readonly TimeSpan DiskLimit = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Runs the daemon until it is stopped.</summary>
-    /// <param name="reread">Reloads the configuration on SIGHUP.</param>
+    /// <param name="reloadConfig">Reloads the configuration on SIGHUP.</param>
     /// <param name="stop">Stops the daemon, as SIGTERM does.</param>
     /// <returns>The exit code.</returns>
-    public static async Task<int> Run(DaemonOptions options, Func<ConfigResult> reread, CancellationToken stop)
+    public static async Task<int> Run(DaemonOptions options, Func<ConfigResult> reloadConfig, CancellationToken stop)
     {
         var level = new LoggingLevelSwitch(options.LogLevel);
-        var own = new OwnLog(options.DataDir);
+        var own = new DaemonLogSink(options.DataDir);
         using var log = LogSetup.Create(level, options.LogFormat, own);
         try
         {
-            return await RunAsync(options, reread, level, log, own, stop);
+            return await RunAsync(options, reloadConfig, level, log, own, stop);
         }
         catch (Exception failure) when (failure is StartupException or IdentityException or StoreException or DiskException or LogDamageException or LogVersionException or InvariantException or JsonException or IOException)
         {
@@ -59,33 +59,33 @@ public static class Daemon
     }
 
     private static async Task<int> RunAsync(
-        DaemonOptions options, Func<ConfigResult> reread, LoggingLevelSwitch level, Serilog.ILogger log, OwnLog own, CancellationToken stop)
+        DaemonOptions options, Func<ConfigResult> reloadConfig, LoggingLevelSwitch level, Serilog.ILogger log, DaemonLogSink own, CancellationToken stop)
     {
         using var loggers = new SerilogLoggerFactory(log);
-        Reserve.Own = Reserve.In(options.DataDir);
-        DataFolderGuard.Prepare(options.DataDir);
-        using var held = InstanceLock.Take(options.DataDir);
+        DiskReserve.Current = DiskReserve.In(options.DataDir);
+        DataFolderCheck.Prepare(options.DataDir);
+        using var dataDirLock = DataFolderLock.Acquire(options.DataDir);
         DataVersion.Claim(options.DataDir, ProgramVersion.Full);
-        using var socket = SocketFile.Take(options.Socket, options.SocketGroup);
+        using var socket = SocketFile.Acquire(options.Socket, options.SocketGroup);
 
         var systemd = ServiceManager.FromEnvironment(log);
         await using var node = new NodeServices(options, loggers.CreateLogger("pryvd"), systemd.IsEnabled);
         var host = node.Host;
-        var remoteCallers = RemoteCallers.Of(options, log);
-        node.RegisterSessionTasks(own, remoteCallers?.Until);
+        var remoteCallers = RemoteAccess.Create(options, log);
+        node.RegisterSessionTasks(own, remoteCallers?.ExpiresAt);
 
-        using var watchdog = systemd.SignLife(() => IsAlive(host), TimeProvider.System);
-        using var reload = new Reload(systemd, reread, options, level, () => ServiceStatus.Of(host), log);
-        _ = new DiskWatch(host).Periodic.RunAsync(host.Clock, host.Fatal, stop);
+        using var watchdog = systemd.StartWatchdog(() => IsAlive(host), TimeProvider.System);
+        using var reload = new ConfigReloader(systemd, reloadConfig, options, level, () => ServiceStatus.Describe(host), log);
+        _ = new DiskMonitor(host).Periodic.RunAsync(host.Clock, host.Fatal, stop);
 
         await using var listeners = new DaemonListeners(node, log);
         await listeners.StartAsync(socket, remoteCallers);
         await host.StartAsync();
-        await using var service = ServiceStatus.Begin(systemd, reload.Status, host.Clock);
+        await using var service = ServiceStatus.Start(systemd, reload.Status, host.Clock);
         using var joining = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var join = JoinByItselfAsync(host, joining.Token);
-        using var memory = QuietCollection.Start();
-        log.Information("pryvd {Version} is running: socket {Socket}, peer port {Listen}, reachable at {Address}", NodeFacts.Version, options.Socket, options.Listen, host.Address);
+        var join = AutoJoinAsync(host, joining.Token);
+        using var memory = IdleGarbageCollector.Start();
+        log.Information("pryvd {Version} is running: socket {Socket}, peer port {Listen}, reachable at {Address}", LocalNodeInfo.Version, options.Socket, options.Listen, host.Address);
 
         var exit = await UntilStoppedAsync(host, log, stop);
 
@@ -95,7 +95,7 @@ public static class Daemon
         await join;
         if (exit == 0)
         {
-            await (MachineState.IsEnding() ? ShutDownMachineAsync(node.Agent, systemd) : node.Agent.PrepareStopAsync());
+            await (MachineState.IsShuttingDown() ? ShutDownMachineAsync(node.Agent, systemd) : node.Agent.PrepareStopAsync());
         }
 
         await HandOverAsync(host, log);
@@ -106,8 +106,8 @@ public static class Daemon
 
     private static async Task ShutDownMachineAsync(NodeAgent agent, ServiceManager systemd)
     {
-        await agent.EndMachineAsync(systemd.Extend);
-        if (agent.Parts is { } parts)
+        await agent.ShutDownMachineAsync(systemd.Extend);
+        if (agent.Context is { } parts)
         {
             await LastRounds.RunAsync(parts, systemd.Extend);
         }
@@ -117,10 +117,10 @@ public static class Daemon
     /// Liveness check for the systemd watchdog: the session's main loop is making progress and the disk is responding.
     /// </summary>
     internal static bool IsAlive(NodeHost host) =>
-        host.Standing != NodeStanding.Running || host.Session is not { } session
-        || (Stopwatch.GetElapsedTime(session.LastStepTimestamp) < StallLimit && session.DiskSilence < DiskLimit);
+        host.Phase != NodePhase.Running || host.Session is not { } session
+        || (Stopwatch.GetElapsedTime(session.LastStepTimestamp) < StallTimeout && session.DiskStallTime < DiskTimeout);
 
-    private static async Task JoinByItselfAsync(NodeHost host, CancellationToken stop)
+    private static async Task AutoJoinAsync(NodeHost host, CancellationToken stop)
     {
         try
         {
@@ -138,10 +138,10 @@ public static class Daemon
 
     private static async Task<int> UntilStoppedAsync(NodeHost host, Serilog.ILogger log, CancellationToken stop)
     {
-        var asked = new TaskCompletionSource();
-        using var onStop = stop.Register(asked.SetResult);
-        var ended = await Task.WhenAny(asked.Task, host.Fatal);
-        if (ended == asked.Task)
+        var stopRequested = new TaskCompletionSource();
+        using var onStop = stop.Register(stopRequested.SetResult);
+        var ended = await Task.WhenAny(stopRequested.Task, host.Fatal);
+        if (ended == stopRequested.Task)
         {
             return 0;
         }

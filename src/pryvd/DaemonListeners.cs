@@ -21,17 +21,17 @@ internal sealed class DaemonListeners(NodeServices node, Serilog.ILogger log) : 
     private WebServer? _web;
 
     /// <exception cref="StartupException">An address cannot be bound.</exception>
-    public async Task StartAsync(SocketFile socket, RemoteCallers? remoteCallers)
+    public async Task StartAsync(SocketFile socket, RemoteAccess? remoteCallers)
     {
         var (host, options) = (node.Host, node.Host.Options);
-        var streams = StreamServer.Of(node.Agent, (caller, exec) => AuditLog.EnteredFrom(log, caller, exec.Instance, ProgramService.CommandOf(exec)));
+        var streams = StreamServer.Create(node.Agent, (caller, exec) => AuditLog.RemoteExecStarted(log, caller, exec.Instance, ExecService.CommandOf(exec)));
         _peers = Track(await PeerListener.StartAsync(options.Listen, host, node.Leader, node.Artifacts, streams, node.Health, log));
 
-        var httpConnections = new PlainConnections();
-        _local = Track(LocalListener.Build(socket, host, node.Leader, node.Artifacts, node.Health, log, httpConnections.Sort));
+        var httpConnections = new Http1ConnectionListener();
+        _local = Track(LocalListener.Build(socket, host, node.Leader, node.Artifacts, node.Health, log, httpConnections.RouteByProtocol));
         if (options.Dns is { } dnsAddress)
         {
-            Track(NamePort.Open(dnsAddress, host, log));
+            Track(DnsServer.Open(dnsAddress, host, log));
         }
 
         _web = Track(await WebServer.StartAsync(httpConnections, _local, StartMetrics(), options.Http, log, remoteCallers));
@@ -58,13 +58,13 @@ internal sealed class DaemonListeners(NodeServices node, Serilog.ILogger log) : 
         var statsd = new StatsdSeries();
         if (node.Host.Options.Statsd is { } port)
         {
-            Track(StatsdPort.Open(port, node.Host, statsd));
+            Track(StatsdListener.Open(port, node.Host, statsd));
         }
 
         var metrics = new NodeMetrics(node.Host, node.Agent.Counts, statsd);
         if (node.Host.Options.Otlp is { } receiver)
         {
-            Track(OtlpPush.Begin(metrics, receiver, log, TimeProvider.System));
+            Track(OtlpExporter.Start(metrics, receiver, log, TimeProvider.System));
         }
 
         return metrics;

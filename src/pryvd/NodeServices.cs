@@ -26,14 +26,14 @@ internal sealed class NodeServices : IAsyncDisposable
     {
         Host = new NodeHost(options, TimeProvider.System, logger, () => Agent!);
         Leader = new LeaderCalls(Host);
-        Artifacts = ArtifactStore.Of(Host);
+        Artifacts = ArtifactStore.Create(Host);
         Health = new NodeHealth(Host);
         _driver = new GuardDriver(options.DataDir);
-        var driver = new DriverWhenNeeded(_driver, GuardFolder.In(options.DataDir).Path);
+        var driver = new LazyDriver(_driver, GuardFolder.In(options.DataDir).Path);
         Agent = new NodeAgent(Host, Leader, Artifacts, driver, new NodeImages(options.ContainerEngine))
         {
             Operations = NodeOperations.RunAsync,
-            BackupRepositoryCheck = PlaceTrial.RunAsync,
+            BackupRepositoryCheck = RepositoryProbe.RunAsync,
             IsService = isService,
         };
     }
@@ -49,7 +49,7 @@ internal sealed class NodeServices : IAsyncDisposable
     public NodeAgent Agent { get; }
 
     /// <param name="dashboardCertificateExpiry">Null if the dashboard has no certificate.</param>
-    public void RegisterSessionTasks(OwnLog daemonLog, DateTimeOffset? dashboardCertificateExpiry)
+    public void RegisterSessionTasks(DaemonLogSink daemonLog, DateTimeOffset? dashboardCertificateExpiry)
     {
         new SessionTasks(Host, Leader, Agent, () => MachineWarnings(dashboardCertificateExpiry)).Register();
         Host.Started += session => _ = Host.SuperviseAsync(session, new LogSender(Host, session, daemonLog).RunAsync());
@@ -63,7 +63,7 @@ internal sealed class NodeServices : IAsyncDisposable
 
     private IEnumerable<NodeWarning> MachineWarnings(DateTimeOffset? dashboardCertificateExpiry)
     {
-        var warnings = MachineLook.Of(Host.Session, Agent.Parts, dashboardCertificateExpiry).Concat(Agent.Returned.Select(project => project.Warning));
+        var warnings = HostWarnings.Collect(Host.Session, Agent.Context, dashboardCertificateExpiry).Concat(Agent.Returned.Select(project => project.Warning));
         return _driver.OtherRelease is { } release ? warnings.Append(new NodeWarning(NodeWarningKind.GuardOutdated, release)) : warnings;
     }
 }

@@ -5,10 +5,10 @@ using Pryvd.Membership;
 
 if (!OperatingSystem.IsLinux())
 {
-    return await CommandLine.Run(args, parts: null);
+    return await CommandLine.Run(args, entryPoints: null);
 }
 
 // To keep the guard process small, nothing else is loaded into it, not even the CLI parser.
 return GuardOptions.Read(args) is { } guard
     ? GuardProcess.Run(guard)
-    : await CommandLine.Run(args, new CliParts(Daemon.Run, GuardProcess.Run, new OfflineSnapshots(TimeProvider.System)));
+    : await CommandLine.Run(args, new DaemonEntryPoints(Daemon.Run, GuardProcess.Run, new OfflineSnapshots(TimeProvider.System)));

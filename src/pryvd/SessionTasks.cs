@@ -20,7 +20,7 @@ internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent?
     private static readonly TimeSpan IntegrityCheckDelay = TimeSpan.FromSeconds(5);
 
     private readonly Members _members = new(host);
-    private readonly CurrentOverseer _overseer = new(host);
+    private readonly CurrentLeaderLoop _overseer = new(host);
 
     /// <summary>Discovery commands and notification commands run under the guard, as instances do.</summary>
     private RunCommand CommandRunner => agent is null ? RejectCommand : agent.RunCommandAsync;
@@ -31,7 +31,7 @@ internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent?
         _overseer.Register(leader);
         new Admissions(host, _members, _overseer).Register(leader);
         new ComponentPlans(_overseer).Register(leader);
-        SelfReport.Register(leader, host);
+        NodeInfoReporter.Register(leader, host);
         DataReports.Register(leader, host);
         new ReceiverCalls(host, leader, CommandRunner).Register();
         host.Started += Start;
@@ -62,21 +62,21 @@ internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent?
     /// <summary>These tasks run on every Raft member. Most of them act only while the member is the leader.</summary>
     private Task[] StartMemberTasks(MemberSession session) =>
     [
-        session.Faults.KeepAsync("the leader's duties", new LeaderDuties(host, session, _members, _overseer, CommandRunner).RunAsync, session.Ended),
-        session.Faults.KeepAsync(TimingFollower.Of(session).Periodic, session.Ended),
+        session.Faults.RunWithRestartAsync("the leader's duties", new LeaderDuties(host, session, _members, _overseer, CommandRunner).RunAsync, session.Ended),
+        session.Faults.RunWithRestartAsync(TimingFollower.Create(session).Periodic, session.Ended),
         _overseer.RunAsync(session),
-        new Notifying(host, session, leader, CommandRunner).RunAsync(),
+        new Notifier(host, session, leader, CommandRunner).RunAsync(),
     ];
 
     private Task[] StartNodeTasks(ClusterSession session)
     {
-        var report = new SelfReport(host, session, leader, machineWarnings, () => LogStore.HasLines(host.Options.DataDir));
+        var report = new NodeInfoReporter(host, session, leader, machineWarnings, () => LogStore.HasLines(host.Options.DataDir));
         return
         [
-            session.Faults.KeepAsync(new Renewal(host, session, leader).Periodic, session.Ended),
-            session.Faults.KeepAsync("the verification of this node's disk", new DiskVerification(host, session, leader).RunAsync, session.Ended),
-            session.Faults.KeepAsync(report.Periodic, session.Ended),
-            session.Faults.KeepAsync(new PeerSeeking(host, session).Periodic, session.Ended),
+            session.Faults.RunWithRestartAsync(new CertificateRenewer(host, session, leader).Periodic, session.Ended),
+            session.Faults.RunWithRestartAsync("the verification of this node's disk", new DiskVerification(host, session, leader).RunAsync, session.Ended),
+            session.Faults.RunWithRestartAsync(report.Periodic, session.Ended),
+            session.Faults.RunWithRestartAsync(new SeedPeerProber(host, session).Periodic, session.Ended),
             agent?.RunAsync(session) ?? Task.CompletedTask,
             CheckIntegrityAsync(session),
         ];

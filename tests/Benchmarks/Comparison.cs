@@ -44,28 +44,28 @@ internal sealed class Comparison(BenchOptions options, IReadOnlyList<IProduct> p
         {
             await product.FormAsync(cluster, stop);
             var measures = await scenario.RunAsync(cluster, options, stop);
-            cluster.MustRun();
-            Keep(pair, scenario.Name, product.Name, measures);
+            cluster.EnsureRunning();
+            Record(pair, scenario.Name, product.Name, measures);
         }
         catch (Exception e) when (e is BenchException or RpcException or TimeoutException)
         {
             Failures++;
-            var words = cluster.Members.Select(m => $"{m.Name}: {m.Daemon.LastWords()}");
-            lines.Write("failure", new Failure(time.GetUtcNow(), pair, scenario.Name, product.Name, e.Message, [.. words]));
+            var logTails = cluster.Members.Select(m => $"{m.Name}: {m.Daemon.LogTail()}");
+            lines.Write("failure", new Failure(time.GetUtcNow(), pair, scenario.Name, product.Name, e.Message, [.. logTails]));
             output.WriteLine($"[{pair}/{options.Pairs}] {scenario.Name,-16} {product.Name,-6} FAILED: {e.Message}");
         }
     }
 
-    private void Keep(int pair, string scenario, string product, IReadOnlyList<Measure> measures)
+    private void Record(int pair, string scenario, string product, IReadOnlyList<Measurement> measures)
     {
         foreach (var measure in measures)
         {
-            var sample = new Sample(time.GetUtcNow(), pair, scenario, product, measure.Figure, measure.Unit, Math.Round(measure.Value, 3));
+            var sample = new Sample(time.GetUtcNow(), pair, scenario, product, measure.Metric, measure.Unit, Math.Round(measure.Value, 3));
             _samples.Add(sample);
             lines.Write("sample", sample);
         }
 
-        var figures = measures.Select(m => $"{m.Figure.Replace(scenario + " ", "", StringComparison.Ordinal)} {m.Value:0.##}{(m.Unit.Length > 0 ? " " + m.Unit : "")}");
-        output.WriteLine($"[{pair}/{options.Pairs}] {scenario,-16} {product,-6} {string.Join(", ", figures)}");
+        var metrics = measures.Select(m => $"{m.Metric.Replace(scenario + " ", "", StringComparison.Ordinal)} {m.Value:0.##}{(m.Unit.Length > 0 ? " " + m.Unit : "")}");
+        output.WriteLine($"[{pair}/{options.Pairs}] {scenario,-16} {product,-6} {string.Join(", ", metrics)}");
     }
 }

@@ -31,13 +31,13 @@ static async Task<int> RunAsync(BenchOptions options, CancellationToken stop)
         versions[product.Name] = await product.VersionAsync(stop);
     }
 
-    var surroundings = Surroundings.Of(options, versions, TimeProvider.System.GetUtcNow());
-    using var lines = new JsonLines(options.Output, surroundings.Time);
-    lines.Write("run", surroundings);
-    Console.WriteLine(surroundings);
+    var environment = RunEnvironment.Detect(options, versions, TimeProvider.System.GetUtcNow());
+    using var lines = new JsonLines(options.Output, environment.Time);
+    lines.Write("run", environment);
+    Console.WriteLine(environment);
     var comparison = new Comparison(options, products, lines, Console.Out, TimeProvider.System);
     var samples = await comparison.RunAsync(stop);
-    var summaries = Summary.Of(samples, "pryvd", "etcd");
+    var summaries = Summary.From(samples, "pryvd", "etcd");
     foreach (var summary in summaries)
     {
         lines.Write("summary", summary);

@@ -17,7 +17,7 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
     {
         await Nodes.FormOneAsync();
         var node = Nodes[0];
-        await TestCluster.StartNotedAsync(node);
+        await TestCluster.StartRecordedAsync(node);
         (await node.Cli("var", "set", "known=1")).Ok();
         var before = await StateAsync(node);
 
@@ -32,9 +32,9 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
         (await node.Cli("node", "show", "nobody")).Refused(4, "nobody");
         (await node.Cli("raft", "transfer", "nobody")).Refused(4, "nobody");
         (await node.Cli("nonsense")).Refused(2);
-        await RefusedAsync(StatusCode.ResourceExhausted, node, new VarAssignment { Key = "big", Json = $"\"{new string('x', 10_000_000)}\"" });
-        await RefusedAsync(StatusCode.InvalidArgument, node, new VarAssignment { Key = "big", Json = $"\"{new string('x', 2_000_000)}\"" });
-        await RefusedAsync(StatusCode.InvalidArgument, node, new VarAssignment { Key = "bad", Json = "{" });
+        await AssertRejectedAsync(StatusCode.ResourceExhausted, node, new VarAssignment { Key = "big", Json = $"\"{new string('x', 10_000_000)}\"" });
+        await AssertRejectedAsync(StatusCode.InvalidArgument, node, new VarAssignment { Key = "big", Json = $"\"{new string('x', 2_000_000)}\"" });
+        await AssertRejectedAsync(StatusCode.InvalidArgument, node, new VarAssignment { Key = "bad", Json = "{" });
 
         Assert.Equal(before, await StateAsync(node));
     }
@@ -42,7 +42,7 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
     [Fact]
     [Trait("requirement", "G6")]
     [Trait("requirement", "M10")]
-    public async Task G6_M10_no_join_without_a_token_that_is_good_here_and_now()
+    public async Task G6_M10_joining_requires_a_currently_valid_token_of_this_cluster()
     {
         await Task.WhenAll(Nodes.StartAsync(), Nodes.StartAsync("other"), Nodes.StartAsync("joiner"));
         var (node, other, joiner) = (Nodes[0], Nodes[1], Nodes[2]);
@@ -53,7 +53,7 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
         var foreign = (await other.CliJson("init", "--cluster", "other")).Ok().Json.GetProperty("token").GetString()!;
         await Until.Holds("the short-lived token has expired", async () =>
             (await node.Cli("token", "list")).Ok().Out.Contains("expired", StringComparison.Ordinal));
-        await TestCluster.StartNotedAsync(node);
+        await TestCluster.StartRecordedAsync(node);
         var before = await node.DigestAsync();
 
         (await joiner.Cli("join", node.Listen.ToString())).Refused(2, "token");
@@ -74,20 +74,20 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
 
     [Fact]
     [Trait("requirement", "M1")]
-    public async Task M1_what_is_taken_stays_as_it_is_a_folder_a_socket_a_port_a_cluster()
+    public async Task M1_a_folder_socket_port_or_cluster_that_is_in_use_is_left_untouched()
     {
         await Nodes.FormOneAsync();
         var node = Nodes[0];
-        await TestCluster.StartNotedAsync(node);
+        await TestCluster.StartRecordedAsync(node);
         var before = await node.DigestAsync();
         (await node.Cli("init")).Refused(5, "already", "leave");
         (await node.Cli("leave", "--yes")).Refused(5, "only voter");
 
         var free = Nodes.Add().Listen.ToString();
-        await EndsAsync(["run", "--data-dir", node.DataDir, "--socket", node.PathOf("s2"), "--listen", free], node.DataDir);
-        await EndsAsync(["run", "--data-dir", node.PathOf("d2"), "--socket", node.Socket, "--listen", free], node.Socket);
-        await EndsAsync(["run", "--data-dir", node.PathOf("d3"), "--socket", node.PathOf("s3"), "--listen", node.Listen.ToString()], $"{node.Listen} cannot be bound");
-        await EndsAsync(["run", "--data-dir", node.PathOf("d4"), "--listen", "nowhere"], "listen", exitCode: 2);
+        await AssertExitsAsync(["run", "--data-dir", node.DataDir, "--socket", node.PathOf("s2"), "--listen", free], node.DataDir);
+        await AssertExitsAsync(["run", "--data-dir", node.PathOf("d2"), "--socket", node.Socket, "--listen", free], node.Socket);
+        await AssertExitsAsync(["run", "--data-dir", node.PathOf("d3"), "--socket", node.PathOf("s3"), "--listen", node.Listen.ToString()], $"{node.Listen} cannot be bound");
+        await AssertExitsAsync(["run", "--data-dir", node.PathOf("d4"), "--listen", "nowhere"], "listen", exitCode: 2);
 
         Assert.Equal(before, await node.DigestAsync());
         var events = await EventsAsync(node);
@@ -109,18 +109,18 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
         (await node.CliJson("event", "list")).Ok().Json.GetProperty("events").GetRawText());
 
     private static async Task<IReadOnlyList<Event>> EventsAsync(Node node) =>
-        [.. (await node.Events.ListEventsAsync(new ListEventsRequest { Limit = 1_000 }, deadline: DateTime.UtcNow + Until.Patience)).Events];
+        [.. (await node.Events.ListEventsAsync(new ListEventsRequest { Limit = 1_000 }, deadline: DateTime.UtcNow + Until.DefaultTimeout)).Events];
 
-    private static async Task EndsAsync(string[] arguments, string why, int exitCode = 1)
+    private static async Task AssertExitsAsync(string[] arguments, string expectedError, int exitCode = 1)
     {
         var run = (await PryvdProgram.RunAsync(arguments)).Exits(exitCode);
-        Assert.Contains(why, run.Out + run.Error, StringComparison.OrdinalIgnoreCase);
+        Assert.Contains(expectedError, run.Out + run.Error, StringComparison.OrdinalIgnoreCase);
     }
 
-    private static async Task RefusedAsync(StatusCode code, Node node, VarAssignment assignment)
+    private static async Task AssertRejectedAsync(StatusCode code, Node node, VarAssignment assignment)
     {
         var request = new SetVarsRequest { Scope = "cluster", Vars = { assignment } };
-        var refused = await Assert.ThrowsAsync<RpcException>(async () => await node.Vars.SetVarsAsync(request, deadline: DateTime.UtcNow + Until.Patience));
+        var refused = await Assert.ThrowsAsync<RpcException>(async () => await node.Vars.SetVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout));
         Assert.True(code == refused.StatusCode, refused.Message);
     }
 }

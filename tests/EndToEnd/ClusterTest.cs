@@ -30,11 +30,11 @@ public abstract class ClusterTest(ITestOutputHelper output) : IDisposable
     /// Registers a resource that the daemons depend on, such as a disk or a network. It is disposed after the daemons have
     /// exited.
     /// </summary>
-    protected T Own<T>(T ground)
+    protected T Own<T>(T resource)
         where T : IDisposable
     {
-        _owned.Add(ground);
-        return ground;
+        _owned.Add(resource);
+        return resource;
     }
 
     /// <summary>Writes a measured duration to the test output.</summary>

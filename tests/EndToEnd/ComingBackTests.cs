@@ -9,7 +9,7 @@ public sealed class ComingBackTests(ITestOutputHelper output) : ClusterTest(outp
 {
     [Fact]
     [Trait("requirement", "M2")]
-    public async Task M2_a_node_that_lost_all_but_its_identity_gets_the_whole_state_back_by_itself_as_a_new_member()
+    public async Task M2_a_node_that_lost_all_but_its_identity_recovers_the_state_automatically_as_a_new_member()
     {
         await Nodes.FormThreeAsync();
         (await Nodes[0].Cli("var", "set", "before=1", "--scope", "node/n3")).Ok();
@@ -30,7 +30,7 @@ public sealed class ComingBackTests(ITestOutputHelper output) : ClusterTest(outp
 
     [Fact]
     [Trait("requirement", "M2")]
-    public async Task M2_a_node_that_lost_its_whole_folder_joins_with_a_new_token_under_its_old_name_and_leaves_no_ghost()
+    public async Task M2_a_node_that_lost_its_whole_folder_rejoins_under_its_old_name_and_leaves_no_stale_member()
     {
         await Nodes.FormThreeAsync();
         (await Nodes[0].Cli("var", "set", "rack=r7", "--scope", "node/n3")).Ok();
@@ -71,7 +71,7 @@ public sealed class ComingBackTests(ITestOutputHelper output) : ClusterTest(outp
         await Nodes.SameDigestAsync();
         foreach (var node in Nodes.Nodes)
         {
-            await writers.HoldOnAsync(node);
+            await writers.VerifyOnAsync(node);
         }
     }
 
@@ -88,22 +88,22 @@ public sealed class ComingBackTests(ITestOutputHelper output) : ClusterTest(outp
         await Nodes[0].StartAsync();
         await writers.MoreAsync(100);
         await writers.StopAsync();
-        await writers.HoldOnAsync(Nodes[0]);
+        await writers.VerifyOnAsync(Nodes[0]);
         Assert.Equal("r1", (await Nodes[0].Cli("var", "get", "rack", "--scope", "node/n1")).Ok().Out.Trim());
         var node = (await Nodes[0].CliJson("node", "show", "n1")).Ok().Json;
         Assert.Equal("eu", node.GetProperty("group").GetString());
     }
 
-    private static async Task<string> MemberOfAsync(Node asked, string name) =>
-        (await asked.StatusAsync()).Members.Single(m => m.Name == name).Member_;
+    private static async Task<string> MemberOfAsync(Node apiNode, string name) =>
+        (await apiNode.StatusAsync()).Members.Single(m => m.Name == name).Member_;
 
-    private static async Task AssertOneMemberAsync(Node asked, string name, string oldMember)
+    private static async Task AssertOneMemberAsync(Node apiNode, string name, string oldMember)
     {
-        Assert.NotEqual(oldMember, await MemberOfAsync(asked, name));
-        var peers = (await asked.CliJson("raft", "peers")).Ok().Json.GetProperty("members").EnumerateArray().ToList();
+        Assert.NotEqual(oldMember, await MemberOfAsync(apiNode, name));
+        var peers = (await apiNode.CliJson("raft", "peers")).Ok().Json.GetProperty("members").EnumerateArray().ToList();
         Assert.Equal(["n1", "n2", "n3"], peers.Select(p => p.GetProperty("name").GetString()));
         Assert.DoesNotContain(peers, p => p.GetProperty("member").GetString() == oldMember);
-        var nodes = (await asked.CliJson("node", "list")).Ok().Json.GetProperty("nodes").EnumerateArray();
+        var nodes = (await apiNode.CliJson("node", "list")).Ok().Json.GetProperty("nodes").EnumerateArray();
         Assert.Single(nodes, n => n.GetProperty("name").GetString() == name);
     }
 }

@@ -54,7 +54,7 @@ public sealed class ComponentTests(ITestOutputHelper output) : ClusterTest(outpu
 
     [Fact]
     [Trait("requirement", "R1")]
-    public async Task R1_what_is_wrong_with_a_file_is_told_with_its_place_and_changes_nothing()
+    public async Task R1_errors_in_a_file_are_reported_with_their_position_and_change_nothing()
     {
         await Nodes.FormOneAsync();
         var node = Nodes[0];
@@ -77,7 +77,7 @@ public sealed class ComponentTests(ITestOutputHelper output) : ClusterTest(outpu
     /// </summary>
     [Fact]
     [Trait("requirement", "R5")]
-    public async Task R5_a_plan_knows_what_was_applied_right_before_it()
+    public async Task R5_a_plan_reflects_what_was_applied_right_before_it()
     {
         await Nodes.FormOneAsync();
         var components = Nodes[0].Components;

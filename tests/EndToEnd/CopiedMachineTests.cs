@@ -28,7 +28,7 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
 
     [Fact]
     [Trait("requirement", "M14")]
-    public async Task M14_a_copy_of_a_running_machine_starts_nothing_and_an_old_one_in_its_place_votes_for_nobody_before_it_has_caught_up()
+    public async Task M14_a_clone_of_a_running_machine_starts_nothing_and_an_old_copy_that_replaces_it_does_not_vote_until_it_has_caught_up()
     {
         await Nodes.FormThreeAsync();
         var (n1, n3) = (Nodes[0], Nodes[2]);
@@ -37,7 +37,7 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         var (clone, backup) = (Nodes.Add("clone"), Nodes.Add("backup"));
         await CopyAsync(n3, clone);
         await CopyAsync(n3, backup);
-        var former = (await n1.StatusAsync()).Members.Single(member => member.Name == "n3").Member_;
+        var oldMember = (await n1.StatusAsync()).Members.Single(member => member.Name == "n3").Member_;
 
         // Start a clone while the original machine is running.
         var rows = Rows(clone);
@@ -46,14 +46,14 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         Assert.Equal("stopped", refused.State);
         Assert.Contains($"copy of node n3, which runs at {n3.Listen}", refused.Problem, StringComparison.Ordinal);
         await Until.Holds("the cluster names the clone", async () => (await n1.StatusAsync()).Notices.Any(notice => notice.Contains($"{clone.Listen}", StringComparison.Ordinal)));
-        await GoesOnAsync(n3);
+        await WaitForWritesAsync(n3);
         Assert.Equal(rows, Rows(clone));
 
         // Follow the advice in the clone's status to turn it into a separate node.
         (await clone.Cli("leave", "--force", "--yes")).Ok();
         (await clone.JoinAsync(n1, await TestCluster.TokenAsync(n1))).Ok();
         await Nodes.VotersAsync(3);
-        await GoesOnAsync(n3);
+        await WaitForWritesAsync(n3);
 
         // A backup that starts while the original hangs replaces the original. It lacks writes that the original has
         // acknowledged.
@@ -61,9 +61,9 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         n3.Pause();
         await backup.StartAsync();
         await Until.Holds("the backup is n3, as a new member", async () => (await n1.StatusAsync()).Members.Where(member => member.Name == "n3").ToList() is [{ State: "ready" } member]
-            && member.Address == $"{backup.Listen}" && member.Member_ != former);
+            && member.Address == $"{backup.Listen}" && member.Member_ != oldMember);
         Assert.Equal("1", (await backup.Cli("var", "get", "meanwhile")).Ok().Out.Trim());
-        await GoesOnAsync(backup);
+        await WaitForWritesAsync(backup);
 
         // When the original resumes, it is the duplicate.
         n3.Resume();
@@ -74,12 +74,12 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
             (rowsThere, since) = Rows(n3) == rowsThere ? (rowsThere, since) : (Rows(n3), Stopwatch.GetTimestamp());
             return Task.FromResult(Stopwatch.GetElapsedTime(since) > TimeSpan.FromSeconds(1));
         });
-        await GoesOnAsync(backup);
+        await WaitForWritesAsync(backup);
     }
 
     [Fact]
     [Trait("requirement", "M14")]
-    public async Task M14_a_single_machine_that_moved_to_another_address_goes_on()
+    public async Task M14_a_single_machine_keeps_working_at_a_new_address()
     {
         await Nodes.FormOneAsync();
         var moved = Nodes.Add("moved");
@@ -104,19 +104,19 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         await File.WriteAllTextAsync(n1.PathOf("store.yaml"), Replicated.Replace("WIRE", n1.PathOf("wire"), StringComparison.Ordinal));
         (await n1.Cli("component", "apply", n1.PathOf("store.yaml"), "--yes")).Ok();
         var first = await Until.Found("a primary writes, and another copy follows", async () => await CopiesAsync(n1) is { Count: 2 } copies && copies.All(copy => copy.State == "healthy") ? copies.Single(copy => copy.Role == "primary") : null);
-        var (victim, heir) = first.Node == "n2" ? (Nodes[1], Nodes[2]) : (Nodes[2], Nodes[1]);
+        var (victim, successor) = first.Node == "n2" ? (Nodes[1], Nodes[2]) : (Nodes[2], Nodes[1]);
         var old = Nodes.Add("old");
         await CopyAsync(victim, old);
         var copied = Rows(old, "store");
         (await n1.Cli("var", "set", "meanwhile=1")).Ok();
-        await Until.Holds("much is written after the copy, and the follower has it", async () => Rows(heir, "store") > copied + 20
+        await Until.Holds("much is written after the copy, and the follower has it", async () => Rows(successor, "store") > copied + 20
             && (await n1.CliJson("event", "list")).Ok().Out.Contains("instance.in_sync", StringComparison.Ordinal));
 
         NodeProcesses.KillAll(victim);
-        var written = Rows(heir, "store");
+        var written = Rows(successor, "store");
         await old.StartAsync();
-        await Until.Holds("the other copy is the primary, and the first one follows", async () => await CopiesAsync(n1) is { Count: 2 } copies && copies.All(copy => copy.State == "healthy" && copy.Role == (copy.Node == heir.Name ? "primary" : "follower")));
-        await Until.Holds("both have what was written before, and more", () => Task.FromResult(Rows(heir, "store") > written && Rows(old, "store") > written));
+        await Until.Holds("the other copy is the primary, and the first one follows", async () => await CopiesAsync(n1) is { Count: 2 } copies && copies.All(copy => copy.State == "healthy" && copy.Role == (copy.Node == successor.Name ? "primary" : "follower")));
+        await Until.Holds("both have what was written before, and more", () => Task.FromResult(Rows(successor, "store") > written && Rows(old, "store") > written));
     }
 
     /// <summary>
@@ -126,7 +126,7 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
     [LabFact("rsync")]
     [Trait("requirement", "M14")]
     [Trait("requirement", "S8")]
-    public async Task M14_a_stopped_instance_on_an_older_disk_stays_there_and_goes_on_with_its_standby()
+    public async Task M14_a_stopped_instance_on_an_older_disk_cannot_move_and_fails_over_to_its_standby()
     {
         await Nodes.FormThreeAsync();
         var (n1, home) = (Nodes[0], Nodes[2]);
@@ -168,7 +168,7 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         Assert.Equal(rows, Rows(home));
 
         (await home.Cli("component", "adopt", "db/0", "--from", "homes/db/0")).Ok();
-        await GoesOnAsync(home);
+        await WaitForWritesAsync(home);
         await Task.WhenAll(Nodes.Nodes.Where(node => node != home).Select(node => node.StartAsync()));
         var written = Rows(home);
         await Until.Holds("standby rounds resume", () => Task.FromResult(StandbyRows(keeper) > written));
@@ -179,7 +179,7 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
     public async Task A_newer_standby_alone_shows_that_a_disk_is_old_and_adopting_the_older_data_starts_a_new_lineage()
     {
         var (home, keeper) = await StartWithStandbyAsync();
-        await TestCluster.StartNotedAsync(home);
+        await TestCluster.StartRecordedAsync(home);
         await Until.Holds("the home's node leads", async () =>
             (await home.StatusAsync()).Leader == home.Name || (await home.Cli("raft", "transfer", home.Name)).ExitCode == 0);
         var old = Nodes.Add("old");
@@ -197,7 +197,7 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
 
         (await keeper.Cli("component", "adopt", "db/0", "--from", "homes/db/0")).Ok();
         Assert.Contains("instance.data_replaced", (await old.CliJson("event", "list")).Ok().Out, StringComparison.Ordinal);
-        await GoesOnAsync(old);
+        await WaitForWritesAsync(old);
     }
 
     private async Task<(Node Home, Node Keeper)> StartWithStandbyAsync()
@@ -212,8 +212,8 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         return (home, keeper);
     }
 
-    private static async Task<JsonElement> InstanceAsync(Node asked) =>
-        (await asked.CliJson("component", "show", "db")).Ok().Json.GetProperty("component").GetProperty("instances")[0];
+    private static async Task<JsonElement> InstanceAsync(Node apiNode) =>
+        (await apiNode.CliJson("component", "show", "db")).Ok().Json.GetProperty("component").GetProperty("instances")[0];
 
     /// <summary>The rows of the larger one of the standby's two trees.</summary>
     private static int StandbyRows(Node keeper) => "ab".Max(tree =>
@@ -229,14 +229,14 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         }
     });
 
-    private static async Task<IReadOnlyList<Copy>> CopiesAsync(Node asked) => [.. (await asked.CliJson("component", "show", "store")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray()
+    private static async Task<IReadOnlyList<Copy>> CopiesAsync(Node apiNode) => [.. (await apiNode.CliJson("component", "show", "store")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray()
         .Select(instance => new Copy(instance.GetProperty("node").GetString()!, instance.GetProperty("role").GetString()!, instance.GetProperty("state").GetString()!))];
 
     private static int Rows(Node node, string component = "db") => File.Exists(RowsOf(node, component)) ? File.ReadLines(RowsOf(node, component)).Count() : 0;
 
     private static string RowsOf(Node node, string component) => Directory.GetDirectories(Path.Combine(node.DataDir, "homes", component)).Where(home => !Path.GetFileName(home).Any(char.IsLetter)).Select(home => Path.Combine(home, "rows")).SingleOrDefault("");
 
-    private static async Task GoesOnAsync(Node node)
+    private static async Task WaitForWritesAsync(Node node)
     {
         var rows = Rows(node);
         await Until.Holds($"db writes on {node.Name}", () => Task.FromResult(Rows(node) > rows));

@@ -14,7 +14,7 @@ namespace EndToEnd;
 public sealed class DevTests : IDisposable
 {
     private readonly LabNetwork _network = new(1);
-    private readonly ConcurrentQueue<string> _said = new();
+    private readonly ConcurrentQueue<string> _output = new();
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-dev-").FullName;
 
     [LabTheory("ip", "nft", "setsid")]
@@ -34,18 +34,18 @@ public sealed class DevTests : IDisposable
     }
 
     [LabFact("ip", "nft", "setsid")]
-    public async Task A_daemon_that_is_killed_starts_again_and_a_reset_begins_anew()
+    public async Task A_killed_daemon_is_restarted_and_a_reset_creates_a_new_cluster()
     {
         Directory.Delete(_folder);
         using var dev = await StartAsync("--no-examples", "--reset");
-        await Until.Holds("the cluster is up", () => Task.FromResult(_said.Any(line => line.Contains("cluster is up", StringComparison.Ordinal))));
-        var killed = Daemons().Single(IsRun);
+        await Until.Holds("the cluster is up", () => Task.FromResult(_output.Any(line => line.Contains("cluster is up", StringComparison.Ordinal))));
+        var killed = Daemons().Single(IsDaemon);
         using (var process = Process.GetProcessById(killed))
         {
             process.Kill();
         }
 
-        await Until.Holds("another daemon runs", () => Task.FromResult(Daemons().Any(id => id != killed && IsRun(id))));
+        await Until.Holds("another daemon runs", () => Task.FromResult(Daemons().Any(id => id != killed && IsDaemon(id))));
         Signals.Send(dev, Signals.Terminate);
         await dev.WaitForExitAsync();
         File.WriteAllText(Path.Combine(_folder, "mine"), "");
@@ -59,29 +59,29 @@ public sealed class DevTests : IDisposable
     }
 
     [LabFact("ip", "nft", "setsid")]
-    public async Task An_example_that_is_there_already_stays_as_somebody_has_made_it()
+    public async Task An_example_that_already_exists_is_left_unchanged()
     {
         using (var dev = await StartAsync())
         {
-            await SaysAsync("core is applied");
+            await WaitForOutputAsync("core is applied");
             Signals.Send(dev, Signals.Terminate);
             await dev.WaitForExitAsync();
         }
 
         using var again = await StartAsync();
-        await SaysAsync("core already exists and is left unchanged");
+        await WaitForOutputAsync("core already exists and is left unchanged");
         Signals.Send(again, Signals.Terminate);
         await again.WaitForExitAsync();
         await Until.Holds("no daemon is left", () => Task.FromResult(!Daemons().Any()));
     }
 
-    private Task SaysAsync(string text) => Until.Holds($"it says: {text}", () => Task.FromResult(_said.Any(line => line.Contains(text, StringComparison.Ordinal))), TimeSpan.FromMinutes(2));
+    private Task WaitForOutputAsync(string text) => Until.Holds($"it says: {text}", () => Task.FromResult(_output.Any(line => line.Contains(text, StringComparison.Ordinal))), TimeSpan.FromMinutes(2));
 
     public void Dispose()
     {
-        foreach (var left in Daemons())
+        foreach (var pid in Daemons())
         {
-            using var process = Process.GetProcessById(left);
+            using var process = Process.GetProcessById(pid);
             process.Kill();
         }
 
@@ -91,16 +91,16 @@ public sealed class DevTests : IDisposable
 
     private async Task<Process> StartAsync(params string[] more)
     {
-        var dev = PryvdProgram.Start(["dev", "--nodes", "1", "--data-dir", _folder, .. more], entrance: _network.Habitats[0].Entrance);
+        var dev = PryvdProgram.Start(["dev", "--nodes", "1", "--data-dir", _folder, .. more], commandPrefix: _network.Habitats[0].CommandPrefix);
         Orphans.Adopt(dev);
-        dev.OutputDataReceived += (_, line) => _said.Enqueue(line.Data ?? "");
+        dev.OutputDataReceived += (_, line) => _output.Enqueue(line.Data ?? "");
         dev.BeginOutputReadLine();
         await Until.Holds("the daemon runs", () => Task.FromResult(File.Exists(Path.Combine(_folder, "n1.sock"))));
         return dev;
     }
 
     /// <summary>Excludes each daemon's companion shell, which has the same arguments.</summary>
-    private static bool IsRun(int id) => LineOf($"/proc/{id}") is var line && !line.StartsWith("sh\0", StringComparison.Ordinal) && line.Contains("\0run\0--config\0", StringComparison.Ordinal);
+    private static bool IsDaemon(int id) => ReadCommandLine($"/proc/{id}") is var line && !line.StartsWith("sh\0", StringComparison.Ordinal) && line.Contains("\0run\0--config\0", StringComparison.Ordinal);
 
     /// <summary>
     /// Returns the processes that were started with this test's node directory. 'pryvd dev' itself only names the parent
@@ -110,14 +110,14 @@ public sealed class DevTests : IDisposable
     {
         foreach (var folder in Directory.GetDirectories("/proc"))
         {
-            if (int.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out var id) && LineOf(folder).Contains($"{_folder}/n1\0", StringComparison.Ordinal))
+            if (int.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out var id) && ReadCommandLine(folder).Contains($"{_folder}/n1\0", StringComparison.Ordinal))
             {
                 yield return id;
             }
         }
     }
 
-    private static string LineOf(string folder)
+    private static string ReadCommandLine(string folder)
     {
         try
         {

@@ -21,8 +21,8 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : ClusterTest(outpu
         (await first.Cli("var", "set", $$"""pryvd.discovery.hosts={"file": "{{list}}", "every": "1s"}""", """pryvd.discovery.cmdb={"command": ["/bin/echo", "n3 127.0.0.3"], "every": "1s"}""")).Ok();
         await Until.Holds("both are discovered", async () => await Discovered(first) is ["n2 hosts", "n3 cmdb"]);
 
-        var said = (await first.Cli("node", "commission", "n2", "--group", "db")).Ok().Out;
-        Assert.Contains("run on n2 (127.0.0.2) 'pryvd join ", said, StringComparison.Ordinal);
+        var output = (await first.Cli("node", "commission", "n2", "--group", "db")).Ok().Out;
+        Assert.Contains("run on n2 (127.0.0.2) 'pryvd join ", output, StringComparison.Ordinal);
         (await second.JoinAsync(first, await TestCluster.TokenAsync(first))).Ok();
         await Until.Holds("n2 is ready, with what its list said of it", async () => (await first.Cli("node", "list")).Ok().Out.Split('\n')
             .Any(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["n2", "ready", _, _, "db", _, "disk=ssd", ..]));

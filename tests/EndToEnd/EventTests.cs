@@ -31,14 +31,14 @@ public sealed class EventTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.True(expected.Count >= 600);
         foreach (var watch in new[] { onSurvivor, onLeader })
         {
-            await SeesAllAsync(watch, expected);
+            await AssertSeesAllAsync(watch, expected);
             Assert.Equal(130, await watch.InterruptAsync());
         }
     }
 
     [Fact]
     [Trait("requirement", "O6")]
-    public async Task O6_a_watcher_that_reads_nothing_holds_up_nobody_else()
+    public async Task O6_a_watcher_that_reads_nothing_does_not_block_other_clients()
     {
         await Nodes.FormOneAsync();
         var node = Nodes[0];
@@ -54,20 +54,20 @@ public sealed class EventTests(ITestOutputHelper output) : ClusterTest(output)
         }
 
         var expected = await EventsAsync(node, since);
-        await SeesAllAsync(reading, expected);
+        await AssertSeesAllAsync(reading, expected);
     }
 
     /// <summary>Ignores events that arrive after the expected ones, such as a node becoming ready again.</summary>
-    private static async Task SeesAllAsync(CliWatch watch, IReadOnlyList<string> expected)
+    private static async Task AssertSeesAllAsync(CliWatch watch, IReadOnlyList<string> expected)
     {
         try
         {
             await Until.Holds("the watch has seen as many events as there are", () => Task.FromResult(watch.Positions.Count >= expected.Count));
         }
-        catch (Exception late)
+        catch (Exception timeout)
         {
             var missing = expected.Except(watch.Positions).ToList();
-            throw new InvalidOperationException($"{missing.Count} of {expected.Count} events are missing, from {missing.FirstOrDefault()} to {missing.LastOrDefault()}; {watch}", late);
+            throw new InvalidOperationException($"{missing.Count} of {expected.Count} events are missing, from {missing.FirstOrDefault()} to {missing.LastOrDefault()}; {watch}", timeout);
         }
 
         Assert.Equal(expected, watch.Positions.Take(expected.Count));
@@ -80,7 +80,7 @@ public sealed class EventTests(ITestOutputHelper output) : ClusterTest(output)
         while (true)
         {
             var request = new ListEventsRequest { Since = since, Limit = 1000, Mode = new ReadMode() };
-            var page = await node.Events.ListEventsAsync(request, deadline: DateTime.UtcNow + Until.Patience);
+            var page = await node.Events.ListEventsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout);
             all.AddRange(page.Events.Select(e => e.Position));
             if (since.Length == 0 || page.Events.Count < 1000)
             {

@@ -9,7 +9,7 @@ public sealed class FormingTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]
     [Trait("requirement", "M1")]
-    public async Task M1_a_join_uses_the_time_that_it_was_given()
+    public async Task M1_a_join_retries_until_its_timeout()
     {
         await Task.WhenAll(Nodes.StartAsync(), Nodes.StartAsync());
         var token = await Nodes.InitAsync();

@@ -24,10 +24,10 @@ public sealed class LeaderTests(ITestOutputHelper output) : ClusterTest(output)
         var next = await Nodes.LeaderAsync();
         Measured("leader kill -9 to a new leader", Stopwatch.GetElapsedTime(killed));
         await writers.MoreAsync(2_000);
-        var pause = writers.LongestPauseSince(killed);
-        Measured("longest time without an acknowledged write after it", pause);
+        var longestGap = writers.LongestGapSince(killed);
+        Measured("longest time without an acknowledged write after it", longestGap);
         Assert.True((await next.StatusAsync()).Term > term);
-        Assert.True(pause < TimeSpan.FromSeconds(3), $"no write was acknowledged for {pause.TotalMilliseconds:F0} ms");
+        Assert.True(longestGap < TimeSpan.FromSeconds(3), $"no write was acknowledged for {longestGap.TotalMilliseconds:F0} ms");
 
         await writers.StopAsync();
         await leader.StartAsync();
@@ -35,13 +35,13 @@ public sealed class LeaderTests(ITestOutputHelper output) : ClusterTest(output)
         await Nodes.SameDigestAsync();
         foreach (var node in Nodes.Nodes)
         {
-            await writers.HoldOnAsync(node);
+            await writers.VerifyOnAsync(node);
         }
     }
 
     [Fact]
     [Trait("requirement", "M7")]
-    public async Task M7_a_leader_that_gets_SIGTERM_hands_leadership_over_first_and_a_retry_heals_what_a_client_saw()
+    public async Task M7_a_leader_that_gets_SIGTERM_hands_over_leadership_first_and_retried_writes_succeed()
     {
         await Nodes.FormThreeAsync();
         var leader = await Nodes.LeaderAsync();
@@ -49,31 +49,31 @@ public sealed class LeaderTests(ITestOutputHelper output) : ClusterTest(output)
         await using var writers = new Writers(Clients, [.. Nodes.Others(leader)]);
         await writers.MoreAsync(500);
 
-        var asked = Stopwatch.GetTimestamp();
-        var ended = leader.TerminateAsync();
+        var signalledAt = Stopwatch.GetTimestamp();
+        var exitCode = leader.TerminateAsync();
         await Until.Holds("another leads", async () => (await Nodes.LeaderAsync()) != leader);
-        Measured("SIGTERM to a new leader", Stopwatch.GetElapsedTime(asked));
+        Measured("SIGTERM to a new leader", Stopwatch.GetElapsedTime(signalledAt));
         var next = (await (await Nodes.LeaderAsync()).StatusAsync()).Term;
-        Assert.Equal(0, await ended);
+        Assert.Equal(0, await exitCode);
         Assert.Contains(leader.Log.Read(), line => line.Contains("Leadership was handed over before the stop", StringComparison.Ordinal));
-        Measured("SIGTERM to the end of the process", Stopwatch.GetElapsedTime(asked));
+        Measured("SIGTERM to the end of the process", Stopwatch.GetElapsedTime(signalledAt));
         await writers.MoreAsync(500);
-        var pause = writers.LongestPauseSince(asked);
-        Measured("longest time without an acknowledged write after it", pause);
+        var longestGap = writers.LongestGapSince(signalledAt);
+        Measured("longest time without an acknowledged write after it", longestGap);
 
         // The term advances by exactly one, because the handover needs no election timeout. The time limit allows for a busy
         // machine.
-        Assert.True(pause < TimeSpan.FromSeconds(2), $"no write was acknowledged for {pause.TotalMilliseconds:F0} ms");
+        Assert.True(longestGap < TimeSpan.FromSeconds(2), $"no write was acknowledged for {longestGap.TotalMilliseconds:F0} ms");
         Assert.Equal(term + 1, next);
 
         await writers.StopAsync();
         await Nodes.SameDigestAsync();
-        await writers.HoldOnAsync(Nodes.Running.First());
+        await writers.VerifyOnAsync(Nodes.Running.First());
     }
 
     [Fact]
     [Trait("requirement", "M7")]
-    public async Task M7_a_leader_that_is_frozen_and_wakes_up_answers_nothing_old_and_follows()
+    public async Task M7_a_frozen_leader_that_resumes_serves_no_stale_reads_and_becomes_a_follower()
     {
         await Nodes.FormThreeAsync();
         var frozen = await Nodes.LeaderAsync();
@@ -84,7 +84,7 @@ public sealed class LeaderTests(ITestOutputHelper output) : ClusterTest(output)
         await writers.StopAsync();
 
         frozen.Resume();
-        await writers.HoldOnAsync(frozen);
+        await writers.VerifyOnAsync(frozen);
         await Nodes.VotersAsync(3);
         await Nodes.SameDigestAsync();
         Assert.NotEqual(frozen, await Nodes.LeaderAsync());

@@ -69,7 +69,7 @@ public sealed class LostQuorumTests(ITestOutputHelper output) : ClusterTest(outp
     [Trait("requirement", "M11")]
     public async Task M11_a_survivor_without_the_clusters_keys_takes_the_recovery_key_and_can_admit_others()
     {
-        var key = await KeptKeyAsync();
+        var key = await FormAndCopyRecoveryKeyAsync();
         var (survivor, lost) = await LoseTwoAsync(isFormed: true);
 
         // Simulate a node that was never a voter and so has no cluster keys.
@@ -86,7 +86,7 @@ public sealed class LostQuorumTests(ITestOutputHelper output) : ClusterTest(outp
     }
 
     /// <summary>Forms the cluster and returns the path of a copy of its recovery key.</summary>
-    private async Task<string> KeptKeyAsync()
+    private async Task<string> FormAndCopyRecoveryKeyAsync()
     {
         await Nodes.FormThreeAsync();
         var key = Nodes[0].PathOf("kept.key");
@@ -128,9 +128,9 @@ public sealed class LostQuorumTests(ITestOutputHelper output) : ClusterTest(outp
     {
         await Until.Holds($"{old.Name} has stopped", async () => await old.StatusAsync() is { State: "stopped" });
         var status = (await old.CliJson("status")).Ok().Json;
-        var problem = status.GetProperty("problem").GetString();
-        Assert.Contains("epoch 2", problem);
-        Assert.Contains("move", problem);
+        var error = status.GetProperty("problem").GetString();
+        Assert.Contains("epoch 2", error);
+        Assert.Contains("move", error);
         (await old.Cli("var", "set", "x=1", "--timeout", "2s")).Refused(5, "rejoin");
     }
 

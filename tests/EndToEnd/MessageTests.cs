@@ -12,7 +12,7 @@ namespace EndToEnd;
 /// </summary>
 public sealed class MessageTests : ClusterTest
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(4);
 
     private readonly HttpListener _web = new();
     private readonly ConcurrentQueue<string> _messages = new();
@@ -36,29 +36,29 @@ public sealed class MessageTests : ClusterTest
 
     [Fact]
     [Trait("Length", "Long")]
-    public async Task V7_each_thing_is_told_once_although_leaders_are_killed_before_and_after_and_the_receiver_is_away()
+    public async Task V7_each_alert_is_delivered_once_although_leaders_are_killed_and_the_receiver_is_unavailable()
     {
         await Nodes.FormThreeAsync();
         (await Nodes[0].Cli("var", "set", $$"""pryvd.notify.ops={"http": "{{_address}}", "kinds": ["machine"]}""")).Ok();
 
         // Kill the leader before the first notification is sent.
-        await BreakAsync("one");
+        await AddBrokenSourceAsync("one");
         await KillLeaderAsync();
-        await Until.Holds("the first alert is delivered", () => Task.FromResult(Times("one") == 1), Patience);
+        await Until.Holds("the first alert is delivered", () => Task.FromResult(CountMessages("one") == 1), Timeout);
 
         // Kill the leader after the notification. The next alert finds the receiver unavailable.
         await Until.Holds("it is known that one was told", async () => (await Nodes[0].CliJson("notify", "list")).Ok().Out.Contains("\"last_message\": \"", StringComparison.Ordinal));
         _status = 503;
         await KillLeaderAsync();
-        await BreakAsync("two");
-        await Until.Holds("status reports that notifications fail", async () => (await Nodes[1].StatusAsync()).Notices.Any(notice => notice.StartsWith("Notifications to ops are failing", StringComparison.Ordinal)), Patience);
+        await AddBrokenSourceAsync("two");
+        await Until.Holds("status reports that notifications fail", async () => (await Nodes[1].StatusAsync()).Notices.Any(notice => notice.StartsWith("Notifications to ops are failing", StringComparison.Ordinal)), Timeout);
         await KillLeaderAsync();
-        var refused = Times("two");
+        var refused = CountMessages("two");
         _status = 200;
-        await Until.Holds("the second alert is delivered", () => Task.FromResult(Times("two") > refused), Patience);
-        await Until.Holds("status no longer reports failing notifications", async () => !(await Nodes[1].StatusAsync()).Notices.Any(notice => notice.StartsWith("Notifications to ops", StringComparison.Ordinal)), Patience);
+        await Until.Holds("the second alert is delivered", () => Task.FromResult(CountMessages("two") > refused), Timeout);
+        await Until.Holds("status no longer reports failing notifications", async () => !(await Nodes[1].StatusAsync()).Notices.Any(notice => notice.StartsWith("Notifications to ops", StringComparison.Ordinal)), Timeout);
 
-        Assert.Equal((1, refused + 1), (Times("one"), Times("two")));
+        Assert.Equal((1, refused + 1), (CountMessages("one"), CountMessages("two")));
     }
 
     [Fact]
@@ -67,16 +67,16 @@ public sealed class MessageTests : ClusterTest
         var node = Nodes.Add();
         await node.StartAsync();
         await Nodes.InitAsync();
-        var told = node.PathOf("told");
-        (await node.Cli("var", "set", $$"""pryvd.notify.program={"command": ["/bin/sh", "-c", "printf %s \"$1\" >{{told}}; echo noted", "sh"]}""")).Ok();
+        var messageFile = node.PathOf("told");
+        (await node.Cli("var", "set", $$"""pryvd.notify.program={"command": ["/bin/sh", "-c", "printf %s \"$1\" >{{messageFile}}; echo noted", "sh"]}""")).Ok();
 
         Assert.Contains("/bin/sh exited with code 0: noted", (await node.Cli("notify", "test", "program")).Ok().Out, StringComparison.Ordinal);
-        Assert.StartsWith("This is a test notification from the cluster ", await File.ReadAllTextAsync(told), StringComparison.Ordinal);
+        Assert.StartsWith("This is a test notification from the cluster ", await File.ReadAllTextAsync(messageFile), StringComparison.Ordinal);
     }
 
-    private int Times(string name) => _messages.Count(message => message.Contains($"Source {name} of machines", StringComparison.Ordinal));
+    private int CountMessages(string name) => _messages.Count(message => message.Contains($"Source {name} of machines", StringComparison.Ordinal));
 
-    private async Task BreakAsync(string name)
+    private async Task AddBrokenSourceAsync(string name)
     {
         var leader = await Nodes.LeaderAsync();
         (await leader.Cli("var", "set", $$"""pryvd.discovery.{{name}}={"file": "/no/such/file", "every": "1s"}""")).Ok();

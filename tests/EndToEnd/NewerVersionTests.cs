@@ -12,10 +12,10 @@ public sealed class NewerVersionTests(ITestOutputHelper output) : ClusterTest(ou
 {
     [Fact]
     [Trait("requirement", "M13")]
-    public async Task M13_a_command_of_a_newer_version_stops_applying_says_so_and_harms_nothing()
+    public async Task M13_a_node_stops_applying_at_a_command_of_a_newer_version_and_reports_it_without_damage()
     {
         await Nodes.FormThreeAsync();
-        await Task.WhenAll(Nodes.Nodes.Select(TestCluster.StartNotedAsync));
+        await Task.WhenAll(Nodes.Nodes.Select(TestCluster.StartRecordedAsync));
         (await Nodes[0].Cli("var", "set", "before=1")).Ok();
         var before = await Nodes.SameDigestAsync();
         foreach (var node in Nodes.Nodes)

@@ -12,7 +12,7 @@ public sealed class ObserverTests(ITestOutputHelper output) : ClusterTest(output
     public async Task An_observer_whose_upstream_is_killed_takes_another_one_and_a_wiped_one_gets_everything_back()
     {
         await Nodes.FormThreeAsync();
-        var observer = await ObserveAsync();
+        var observer = await AddObserverAsync();
         var upstream = await UpstreamOfAsync(observer);
 
         upstream.Kill();
@@ -32,12 +32,12 @@ public sealed class ObserverTests(ITestOutputHelper output) : ClusterTest(output
     /// <summary>Needs about 4 GB of memory, so it runs only with 'make observers'.</summary>
     [Fact]
     [Trait("Category", "Observers30")]
-    public async Task Thirty_daemons_hold_one_state_and_the_leader_serves_few()
+    public async Task Thirty_daemons_have_the_same_state_and_the_leader_serves_few_observers()
     {
         await Nodes.FormThreeAsync();
         for (var i = 3; i < 30; i++)
         {
-            await ObserveAsync();
+            await AddObserverAsync();
         }
 
         var settled = await Until.Holds("all stand well", async () =>
@@ -51,17 +51,17 @@ public sealed class ObserverTests(ITestOutputHelper output) : ClusterTest(output
         for (var i = 0; i < 100; i++)
         {
             var write = new Pryv.V1.VarAssignment { Key = string.Create(CultureInfo.InvariantCulture, $"k{i}"), Json = "1" };
-            await Nodes[i % 30].Vars.SetVarsAsync(new Pryv.V1.SetVarsRequest { Vars = { write } }, deadline: DateTime.UtcNow + Until.Patience);
+            await Nodes[i % 30].Vars.SetVarsAsync(new Pryv.V1.SetVarsRequest { Vars = { write } }, deadline: DateTime.UtcNow + Until.DefaultTimeout);
         }
 
         Measured("100 writes, one after the other, by 30 nodes in turn", clock.Elapsed);
         await Nodes.SameDigestAsync();
         var leader = await Nodes.LeaderAsync();
         var statuses = await Task.WhenAll(Nodes.Running.Select(n => n.StatusAsync()));
-        var ofLeader = statuses.Count(s => s.Upstream?.Name == leader.Name);
-        Output.WriteLine($"MEASURED the leader serves {ofLeader} of 27 observers; deepest {statuses.Max(s => s.Upstream?.Depth ?? 0)}");
+        var servedByLeader = statuses.Count(s => s.Upstream?.Name == leader.Name);
+        Output.WriteLine($"MEASURED the leader serves {servedByLeader} of 27 observers; deepest {statuses.Max(s => s.Upstream?.Depth ?? 0)}");
         Output.WriteLine($"MEASURED memory: {string.Join(", ", Nodes.Running.Select(n => $"{n.Name} {MegabytesOf(n)} MB"))}");
-        Assert.InRange(ofLeader, 0, 4);
+        Assert.InRange(servedByLeader, 0, 4);
 
         var lost = Nodes.Others(leader).First(n => n.Name is "n1" or "n2" or "n3");
         lost.Kill();
@@ -74,7 +74,7 @@ public sealed class ObserverTests(ITestOutputHelper output) : ClusterTest(output
         File.ReadLines($"/proc/{node.ProcessId}/status").First(l => l.StartsWith("VmRSS:", StringComparison.Ordinal)).Split((char[])[' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1],
         CultureInfo.InvariantCulture) / 1024;
 
-    private async Task<Node> ObserveAsync()
+    private async Task<Node> AddObserverAsync()
     {
         var node = await Nodes.StartAsync();
         (await node.JoinAsync(Nodes[0], await TestCluster.TokenAsync(Nodes[0], "--role", "observer"))).Ok();

@@ -23,19 +23,19 @@ public sealed class PeerPortTests(ITestOutputHelper output) : ClusterTest(output
     {
         await Nodes.FormOneAsync();
         var node = Nodes[0];
-        await TestCluster.StartNotedAsync(node);
+        await TestCluster.StartRecordedAsync(node);
         var status = await node.StatusAsync();
         var before = await node.DigestAsync();
         using var certificate = ForgedFor(new CertifiedName(status.ClusterId, status.NodeId));
-        foreach (var shown in new[] { certificate, null })
+        foreach (var presented in new[] { certificate, null })
         {
-            using var channel = ChannelTo(node, shown);
+            using var channel = ChannelTo(node, presented);
             var peer = new Peer.PeerClient(channel);
-            await RefusedAsync(async () => await peer.HelloAsync(new HelloRequest { ProtocolVersion = 1 }, deadline: Soon()));
-            await RefusedAsync(async () => await peer.RejoinAsync(new RejoinRequest { NodeId = status.NodeId }, deadline: Soon()));
-            await RefusedAsync(async () => await peer.TakeCustodyAsync(new TakeCustodyRequest(), deadline: Soon()));
-            await RefusedAsync(async () => await ForwardAsync(node, shown));
-            await RefusedAsync(async () => await SendAsync(node, shown, status.ClusterId));
+            await AssertDeniedAsync(async () => await peer.HelloAsync(new HelloRequest { ProtocolVersion = 1 }, deadline: Deadline()));
+            await AssertDeniedAsync(async () => await peer.RejoinAsync(new RejoinRequest { NodeId = status.NodeId }, deadline: Deadline()));
+            await AssertDeniedAsync(async () => await peer.TakeCustodyAsync(new TakeCustodyRequest(), deadline: Deadline()));
+            await AssertDeniedAsync(async () => await ForwardAsync(node, presented));
+            await AssertDeniedAsync(async () => await SendAsync(node, presented, status.ClusterId));
         }
 
         Assert.Equal(before, await node.DigestAsync());
@@ -78,7 +78,7 @@ public sealed class PeerPortTests(ITestOutputHelper output) : ClusterTest(output
     {
         using var authority = ClusterAuthority.Create("test", name.ClusterId, DateTimeOffset.UtcNow);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var issued = authority.Issue(NodeRequest.Create(key), name, TimeSpan.FromDays(1), DateTimeOffset.UtcNow);
+        var issued = authority.Issue(NodeCertificateRequest.Create(key), name, TimeSpan.FromDays(1), DateTimeOffset.UtcNow);
         using var certificate = X509CertificateLoader.LoadCertificate(issued.Der);
         return certificate.CopyWithPrivateKey(key);
     }
@@ -101,19 +101,19 @@ public sealed class PeerPortTests(ITestOutputHelper output) : ClusterTest(output
     private static async Task ForwardAsync(Node node, X509Certificate2? certificate)
     {
         var leave = new ForwardCall { Id = 1, Request = new ForwardRequest { Method = "/pryv.v1.Cluster/Leave" } };
-        var answer = ForwardAnswer.Parser.ParseFrom(await AnswerAsync(node, certificate, PeerProtocol.Calls, leave));
+        var answer = ForwardAnswer.Parser.ParseFrom(await ExchangeAsync(node, certificate, PeerProtocol.Calls, leave));
         throw new RpcException(new Status((StatusCode)answer.Reply.Status, answer.Reply.Message));
     }
 
     private static async Task SendAsync(Node node, X509Certificate2? certificate, string cluster)
     {
         var opening = new LinkOpening { ProtocolVersion = 1, ClusterId = cluster, Epoch = 9 };
-        var answer = LinkAnswer.Parser.ParseFrom(await AnswerAsync(node, certificate, PeerProtocol.Messages, opening));
+        var answer = LinkAnswer.Parser.ParseFrom(await ExchangeAsync(node, certificate, PeerProtocol.Messages, opening));
         throw new RpcException(new Status((StatusCode)answer.Status, answer.Message));
     }
 
     /// <summary>Opens a link, sends one message and returns the node's response.</summary>
-    private static async Task<byte[]> AnswerAsync(Node node, X509Certificate2? certificate, SslApplicationProtocol protocol, IMessage said)
+    private static async Task<byte[]> ExchangeAsync(Node node, X509Certificate2? certificate, SslApplicationProtocol protocol, IMessage message)
     {
         using var client = new TcpClient();
         await client.ConnectAsync(node.Listen);
@@ -125,7 +125,7 @@ public sealed class PeerPortTests(ITestOutputHelper output) : ClusterTest(output
             RemoteCertificateValidationCallback = (_, _, _, _) => true,
             LocalCertificateSelectionCallback = (_, _, _, _, _) => certificate!,
         });
-        var record = said.ToByteArray();
+        var record = message.ToByteArray();
         await stream.WriteAsync((byte[])[.. BitConverter.GetBytes(record.Length), .. record]);
         var length = new byte[4];
         await stream.ReadExactlyAsync(length).AsTask().WaitAsync(TimeSpan.FromSeconds(10));
@@ -134,11 +134,11 @@ public sealed class PeerPortTests(ITestOutputHelper output) : ClusterTest(output
         return answer;
     }
 
-    private static async Task RefusedAsync(Func<Task> call)
+    private static async Task AssertDeniedAsync(Func<Task> call)
     {
         var refused = await Assert.ThrowsAsync<RpcException>(call);
         Assert.True(refused.StatusCode is StatusCode.PermissionDenied, refused.Message);
     }
 
-    private static DateTime Soon() => DateTime.UtcNow + TimeSpan.FromSeconds(10);
+    private static DateTime Deadline() => DateTime.UtcNow + TimeSpan.FromSeconds(10);
 }

@@ -20,7 +20,7 @@ public sealed class ReleasedDataTests(ITestOutputHelper output) : ClusterTest(ou
 
     [Theory]
     [MemberData(nameof(Releases))]
-    public async Task M13_the_data_of_a_release_opens_whole(string release)
+    public async Task M13_the_data_of_a_released_version_opens_intact(string release)
     {
         var folder = Own(new Unpacked(Path.Combine(Released, release)));
         foreach (var number in (int[])[1, 2, 3])
@@ -47,7 +47,7 @@ public sealed class ReleasedDataTests(ITestOutputHelper output) : ClusterTest(ou
 
     [Theory]
     [MemberData(nameof(Releases))]
-    public async Task M13_the_snapshot_of_a_release_begins_a_cluster(string release)
+    public async Task M13_the_snapshot_of_a_released_version_can_be_restored(string release)
     {
         var folder = Own(new Unpacked(Path.Combine(Released, release)));
         var node = Nodes.Add("n1");

@@ -21,8 +21,8 @@ public sealed class SecretTests(ITestOutputHelper output) : ClusterTest(output)
         {
             foreach (var command in new[] { "var list", "var get api_key", "var history api_key", "event list", "var export", "var resolve --node n1" })
             {
-                var said = (await node.CliJson(command.Split(' '))).Ok();
-                Assert.DoesNotContain(Secret, said.Out + said.Error);
+                var output = (await node.CliJson(command.Split(' '))).Ok();
+                Assert.DoesNotContain(Secret, output.Out + output.Error);
             }
 
             Assert.Equal(Secret + "2", (await node.Cli("var", "get", "api_key", "--reveal")).Ok().Out.Trim());
@@ -33,7 +33,7 @@ public sealed class SecretTests(ITestOutputHelper output) : ClusterTest(output)
         foreach (var node in Nodes.Nodes)
         {
             Assert.Equal(0, await node.TerminateAsync());
-            Assert.False(node.Log.Holds(Secret), $"the log of {node.Name} holds the secret");
+            Assert.False(node.Log.Contains(Secret), $"the log of {node.Name} holds the secret");
         }
 
         var files = Nodes.Nodes.SelectMany(n => Directory.EnumerateFiles(n.DataDir, "*", SearchOption.AllDirectories)).Append(snapshot);

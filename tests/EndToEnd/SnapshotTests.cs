@@ -11,11 +11,11 @@ public sealed class SnapshotTests(ITestOutputHelper output) : ClusterTest(output
 {
     /// <summary>More writes than fit between two checkpoints, so that the log is truncated.</summary>
     private const int Writes = 70_000;
-    private const int AtOnce = 256;
+    private const int Concurrency = 256;
 
     [Fact]
     [Trait("requirement", "S5")]
-    public async Task S5_a_saved_snapshot_begins_a_new_epoch_in_an_empty_folder_with_the_recovery_key()
+    public async Task S5_a_snapshot_is_restored_as_a_new_epoch_in_an_empty_folder_with_the_recovery_key()
     {
         await Nodes.FormThreeAsync();
         (await Nodes[0].Cli("var", "set", "kept=yes")).Ok();
@@ -24,9 +24,9 @@ public sealed class SnapshotTests(ITestOutputHelper output) : ClusterTest(output
         (await Nodes[1].Cli("snapshot", "save", file)).Ok();
         (await Nodes[1].Cli("snapshot", "save", file)).Refused(5, "exists");
         (await Nodes[0].Cli("var", "set", "later=lost")).Ok();
-        var facts = (await Nodes[0].CliJson("snapshot", "inspect", file)).Ok().Json;
-        Assert.Equal(3, facts.GetProperty("nodes").GetInt32());
-        Assert.Equal("test", facts.GetProperty("cluster").GetString());
+        var info = (await Nodes[0].CliJson("snapshot", "inspect", file)).Ok().Json;
+        Assert.Equal(3, info.GetProperty("nodes").GetInt32());
+        Assert.Equal("test", info.GetProperty("cluster").GetString());
 
         var key = Nodes[0].PathOf("recovery.key");
         File.Copy(Path.Combine(Nodes[0].DataDir, "recovery.key"), key);
@@ -52,7 +52,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : ClusterTest(output
 
     [Fact]
     [Trait("requirement", "M2")]
-    public async Task M2_a_node_that_is_further_behind_than_the_log_goes_back_gets_a_snapshot()
+    public async Task M2_a_node_that_is_behind_the_start_of_the_log_gets_a_snapshot()
     {
         await Nodes.FormThreeAsync();
         var leader = await Nodes.LeaderAsync();
@@ -61,7 +61,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : ClusterTest(output
         behind.Kill();
         var started = Stopwatch.GetTimestamp();
         await WriteManyAsync(leader);
-        Measured($"{Writes} writes, {AtOnce} at once", Stopwatch.GetElapsedTime(started));
+        Measured($"{Writes} writes, {Concurrency} at once", Stopwatch.GetElapsedTime(started));
 
         started = Stopwatch.GetTimestamp();
         await behind.StartAsync();
@@ -76,12 +76,12 @@ public sealed class SnapshotTests(ITestOutputHelper output) : ClusterTest(output
     private static async Task WriteManyAsync(Node leader)
     {
         var next = 0;
-        await Task.WhenAll(Enumerable.Range(0, AtOnce).Select(async client =>
+        await Task.WhenAll(Enumerable.Range(0, Concurrency).Select(async client =>
         {
             while (Interlocked.Increment(ref next) is var i && i <= Writes)
             {
                 var request = new SetVarsRequest { Scope = "cluster", Vars = { new VarAssignment { Key = $"k{client}", Json = $"{i}" } } };
-                await leader.Vars.SetVarsAsync(request, deadline: DateTime.UtcNow + Until.Patience);
+                await leader.Vars.SetVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout);
             }
         }));
     }

@@ -15,10 +15,10 @@ public sealed class Cluster
     {
         Options = options;
         Random = new SeededRandom(options.Seed ^ 0x5eed);
-        Heart = new Heart();
-        Trace = new Trace(Heart, isTraced);
+        Scheduler = new EventScheduler();
+        Trace = new Trace(Scheduler, isTraced);
         Checks = new ClusterChecks(Trace, options);
-        Network = new SimNetwork(Heart, Random, Trace, Deliver) { Options = options.Network };
+        Network = new SimNetwork(Scheduler, Random, Trace, Deliver) { Options = options.Network };
         Operator = new Operator(this);
     }
 
@@ -26,7 +26,7 @@ public sealed class Cluster
 
     public SeededRandom Random { get; }
 
-    public Heart Heart { get; }
+    public EventScheduler Scheduler { get; }
 
     public Trace Trace { get; }
 
@@ -44,10 +44,10 @@ public sealed class Cluster
 
     public long NextValue() => ++_values;
 
-    public void Say(Machine machine, string what) => Trace.Add(machine.Name, what);
+    public void Log(Machine machine, string what) => Trace.Add(machine.Name, what);
 
     /// <summary>Starts the initial members with a shared configuration. Spare machines have an empty disk.</summary>
-    public void Begin()
+    public void Start()
     {
         Checks.Voters.MayBeTwo = Options.Voters == 2;
         for (var number = 1; number <= Options.Machines; number++)
@@ -62,7 +62,7 @@ public sealed class Cluster
     }
 
     /// <summary>Starts a new epoch from the survivor of another cluster. All machines except the first are spare.</summary>
-    public void BeginFrom(Machine survivor)
+    public void StartFrom(Machine survivor)
     {
         Checks.Voters.MayBeTwo = true;
         for (var number = 1; number <= Options.Machines; number++)
@@ -82,12 +82,12 @@ public sealed class Cluster
     /// <summary>
     /// Returns a machine that still believes it leads although a later term has a leader, or null if there is none.
     /// </summary>
-    public Machine? FormerLeader() => Leader() is { } leader
+    public Machine? StaleLeader() => Leader() is { } leader
         ? _machines.FirstOrDefault(m => m.IsUp && m.Process!.Core.Role == RaftRole.Leader && m.Process.Core.Term < leader.Process!.Core.Term)
         : null;
 
     /// <summary>Returns the configuration if all its members are up and agree on it, and null otherwise.</summary>
-    public Configuration? Settled()
+    public Configuration? SettledConfiguration()
     {
         if (Leader()?.Process is not { } leader || leader.Core.Configuration.IsJoint || leader.Core.ConfigurationIndex > leader.Core.Commit)
         {
@@ -95,7 +95,7 @@ public sealed class Cluster
         }
 
         var members = leader.Core.Configuration.Members.Keys;
-        return members.All(id => _machines.Any(m => m.Member == id && m.IsUp && WhyNotWhole.IsSame(m.Process!.Core.Configuration, leader.Core.Configuration)))
+        return members.All(id => _machines.Any(m => m.Member == id && m.IsUp && ConvergenceCheck.IsSame(m.Process!.Core.Configuration, leader.Core.Configuration)))
             ? leader.Core.Configuration
             : null;
     }
@@ -104,7 +104,7 @@ public sealed class Cluster
     public void StartLater(Machine machine)
     {
         var ticks = Random.Next(3) == 0 ? 1 : 6 * Options.Replica.Raft.ElectionTicks;
-        Heart.After(Random.Next((int)(ticks * SimOptions.Tick)), machine.Start);
+        Scheduler.After(Random.Next((int)(ticks * SimOptions.Tick)), machine.Start);
     }
 
     /// <summary>Whether fault injection has stopped.</summary>
@@ -121,7 +121,7 @@ public sealed class Cluster
         {
             machine.Disk.Faults.FailingFlush = 0;
             machine.FlushDelay = SimOptions.Tick / 4;
-            machine.MendDisk();
+            machine.UnblockDisk();
             machine.Resume();
             machine.Start();
         }

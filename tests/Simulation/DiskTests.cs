@@ -22,7 +22,7 @@ public sealed class DiskTests
             Within(cluster, elections: 14, $"seed {seed}: another leads and takes writes", () => isWritten && cluster.Leader() != old);
 
             cluster.Heal();
-            Within(cluster, elections: 20, $"seed {seed}: whole again", () => WhyNotWhole.Tell(cluster) is null);
+            Within(cluster, elections: 20, $"seed {seed}: whole again", () => ConvergenceCheck.FindObstacle(cluster) is null);
         }
     }
 
@@ -33,17 +33,17 @@ public sealed class DiskTests
         var cluster = new Cluster(
             drawn with { Machines = 3, Members = 3, Voters = 3, HasWitness = false, Network = NetworkOptions.Healthy, Faults = FaultOptions.None },
             isTraced: false);
-        cluster.Begin();
+        cluster.Start();
         Within(cluster, elections: 20, $"seed {seed}: somebody leads", () => cluster.Leader()?.Process!.Core.HasCommittedInTerm == true);
         return cluster;
     }
 
     private static void Within(Cluster cluster, long elections, string what, Func<bool> condition)
     {
-        var deadline = cluster.Heart.Now + (elections * cluster.Options.Replica.Raft.ElectionTicks * SimOptions.Tick);
+        var deadline = cluster.Scheduler.Now + (elections * cluster.Options.Replica.Raft.ElectionTicks * SimOptions.Tick);
         while (!condition())
         {
-            Assert.True(cluster.Heart.Now < deadline && cluster.Heart.Beat(), $"not within {elections} election timeouts: {what}");
+            Assert.True(cluster.Scheduler.Now < deadline && cluster.Scheduler.RunNext(), $"not within {elections} election timeouts: {what}");
         }
     }
 }

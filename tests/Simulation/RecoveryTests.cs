@@ -10,10 +10,10 @@ public sealed class RecoveryTests
     private const ulong Seeds = 80;
 
     /// <summary>A register that no earlier client has written.</summary>
-    private const int Untouched = 1000;
+    private const int UnusedKey = 1000;
 
     [Fact]
-    public void M11_from_whatever_chaos_leaves_a_survivor_goes_on_alone_loses_nothing_it_knew_to_be_committed_and_takes_others_in()
+    public void M11_after_any_chaos_a_survivor_continues_alone_keeps_its_committed_entries_and_admits_new_members()
     {
         var recovered = 0;
         for (var seed = 1UL; seed <= Seeds; seed++)
@@ -22,9 +22,9 @@ public sealed class RecoveryTests
             {
                 recovered += Recover(seed) ? 1 : 0;
             }
-            catch (SimulationException broken)
+            catch (SimulationException failure)
             {
-                throw new SimulationException($"seed {seed}: {broken.Message}", broken);
+                throw new SimulationException($"seed {seed}: {failure.Message}", failure);
             }
         }
 
@@ -43,7 +43,7 @@ public sealed class RecoveryTests
 
         var known = Committed(survivor, options);
         var cluster = new Cluster(options with { Machines = 3, Network = NetworkOptions.Healthy, Faults = FaultOptions.None }, isTraced: false);
-        cluster.BeginFrom(survivor);
+        cluster.StartFrom(survivor);
         Within(cluster, "it leads alone", () => cluster.Leader() is { } leader && leader.Process!.Core.HasCommittedInTerm);
         var core = cluster.Machines[0].Process!.Core;
         foreach (var (index, term) in known)
@@ -64,9 +64,9 @@ public sealed class RecoveryTests
 
         var isDone = false;
         var client = new Client(cluster);
-        client.Write(Untouched, () => client.Read(Untouched, () => isDone = true));
+        client.Write(UnusedKey, () => client.Read(UnusedKey, () => isDone = true));
         Within(cluster, "three vote, all have the same state, clients are served", () =>
-            isDone && WhyNotWhole.Tell(cluster) is null && cluster.Leader()!.Process!.Core.Configuration.Voters.Count() == 3);
+            isDone && ConvergenceCheck.FindObstacle(cluster) is null && cluster.Leader()!.Process!.Core.Configuration.Voters.Count() == 3);
         cluster.History.RequireLinearizable();
         return true;
     }
@@ -87,14 +87,14 @@ public sealed class RecoveryTests
     {
         var cluster = new Cluster(options, isTraced: false);
         var chaos = new Chaos(cluster);
-        cluster.Begin();
+        cluster.Start();
         for (var i = 0; i < options.Clients; i++)
         {
             Work(cluster, new Client(cluster));
         }
 
         chaos.Start();
-        while (cluster.Heart.Now < options.ChaosTicks * SimOptions.Tick / 2 && cluster.Heart.Beat())
+        while (cluster.Scheduler.Now < options.ChaosTicks * SimOptions.Tick / 2 && cluster.Scheduler.RunNext())
         {
         }
 
@@ -108,7 +108,7 @@ public sealed class RecoveryTests
     }
 
     private static void Work(Cluster cluster, Client client) =>
-        client.Write(cluster.Random.Next(cluster.Options.Keys), () => cluster.Heart.After(SimOptions.Tick, () => Work(cluster, client)));
+        client.Write(cluster.Random.Next(cluster.Options.Keys), () => cluster.Scheduler.After(SimOptions.Tick, () => Work(cluster, client)));
 
     /// <summary>
     /// Returns the entries that the survivor itself knows are committed. Entries known only to the others may be lost, as the
@@ -128,10 +128,10 @@ public sealed class RecoveryTests
 
     private static void Within(Cluster cluster, string what, Func<bool> condition)
     {
-        var deadline = cluster.Heart.Now + (cluster.Options.ConvergenceTicks * SimOptions.Tick);
+        var deadline = cluster.Scheduler.Now + (cluster.Options.ConvergenceTicks * SimOptions.Tick);
         while (!condition())
         {
-            SimulationException.Require(cluster.Heart.Now < deadline && cluster.Heart.Beat(), $"not within {cluster.Options.ConvergenceTicks} ticks: {what}");
+            SimulationException.Require(cluster.Scheduler.Now < deadline && cluster.Scheduler.RunNext(), $"not within {cluster.Options.ConvergenceTicks} ticks: {what}");
         }
     }
 }

@@ -65,14 +65,14 @@ public sealed record SimOptions
             ChaosTicks = 400 + random.Next(1000),
             Network = NetworkOptions.Draw(random),
             Faults = FaultOptions.Draw(random) with { HangingDisks = seed % 4 == 0 ? 2 : 0, BitFlips = seed % 4 == 1 ? 2 : 0, Isolations = seed % 4 == 2 ? 8 : 0 },
-            Replica = InHaste(DrawReplica(random, gatherEntries: seed % 3 == 0 ? 0 : 1 + (int)(seed % 7))),
+            Replica = WithEarlyFirstElection(DrawReplica(random, gatherEntries: seed % 3 == 0 ? 0 : 1 + (int)(seed % 7))),
             Policy = DrawPolicy(random),
             Log = new LogOptions(8192 << random.Next(3)),
         };
     }
 
     /// <summary>Half of the clusters hold their first election early, as the daemon does.</summary>
-    private static ReplicaOptions InHaste(ReplicaOptions drawn) =>
+    private static ReplicaOptions WithEarlyFirstElection(ReplicaOptions drawn) =>
         drawn.Raft.ElectionTicks % 2 == 0 ? drawn with { Raft = drawn.Raft with { StartTicks = drawn.Raft.HeartbeatTicks } } : drawn;
 
     private static ReplicaOptions DrawReplica(SeededRandom random, int gatherEntries) => new()

@@ -25,28 +25,28 @@ public sealed class SimRun
     {
         try
         {
-            Live();
+            RunPhases();
         }
-        catch (Exception broken)
+        catch (Exception failure)
         {
-            throw new SimulationException($"{broken.Message}\nAgain, with a trace: make sim SEED={Options.Seed}", broken);
+            throw new SimulationException($"{failure.Message}\nAgain, with a trace: make sim SEED={Options.Seed}", failure);
         }
     }
 
-    private void Live()
+    private void RunPhases()
     {
-        _cluster.Begin();
+        _cluster.Start();
         for (var i = 0; i < Options.Clients; i++)
         {
-            Work(new Client(_cluster));
+            RunClient(new Client(_cluster));
         }
 
         _chaos.Start();
-        Until(() => _cluster.Heart.Now >= Options.ChaosTicks * SimOptions.Tick);
+        Until(() => _cluster.Scheduler.Now >= Options.ChaosTicks * SimOptions.Tick);
         _isChaotic = false;
         _chaos.End();
         _cluster.Heal();
-        Within(Options.ConvergenceTicks, () => WhyNotWhole.Tell(_cluster) ?? (_busyClients > 0 ? "clients wait for answers" : null));
+        Within(Options.ConvergenceTicks, () => ConvergenceCheck.FindObstacle(_cluster) ?? (_busyClients > 0 ? "clients wait for answers" : null));
         CheckProgress();
         _cluster.History.RequireLinearizable();
     }
@@ -54,21 +54,21 @@ public sealed class SimRun
     /// <summary>Writes and reads every register once more, to expose lost writes.</summary>
     private void CheckProgress()
     {
-        var left = 2 * Options.Keys;
+        var remaining = 2 * Options.Keys;
         for (var key = 0; key < Options.Keys; key++)
         {
             var (client, register) = (new Client(_cluster), key);
-            client.Read(register, () => client.Write(register, () => client.Read(register, () => left -= 2)));
+            client.Read(register, () => client.Write(register, () => client.Read(register, () => remaining -= 2)));
         }
 
-        Within(Options.ConvergenceTicks, () => left > 0 ? "no progress on new writes" : WhyNotWhole.Tell(_cluster));
+        Within(Options.ConvergenceTicks, () => remaining > 0 ? "no progress on new writes" : ConvergenceCheck.FindObstacle(_cluster));
     }
 
-    private void Work(Client client)
+    private void RunClient(Client client)
     {
         _busyClients++;
         var think = _cluster.Random.Next((int)(8 * SimOptions.Tick));
-        _cluster.Heart.After(think, () =>
+        _cluster.Scheduler.After(think, () =>
         {
             _busyClients--;
             if (_isChaotic)
@@ -77,7 +77,7 @@ public sealed class SimRun
                 Operate(client, () =>
                 {
                     _busyClients--;
-                    Work(client);
+                    RunClient(client);
                 });
             }
         });
@@ -98,21 +98,21 @@ public sealed class SimRun
 
     private void Until(Func<bool> reached)
     {
-        while (!reached() && _cluster.Heart.Beat())
+        while (!reached() && _cluster.Scheduler.RunNext())
         {
         }
     }
 
     private void Within(long ticks, Func<string?> whyNot)
     {
-        var deadline = _cluster.Heart.Now + (ticks * SimOptions.Tick);
-        var next = _cluster.Heart.Now;
+        var deadline = _cluster.Scheduler.Now + (ticks * SimOptions.Tick);
+        var next = _cluster.Scheduler.Now;
         string? reason = "not looked at";
         while (reason is not null)
         {
-            SimulationException.Require(_cluster.Heart.Now < deadline, $"not whole {ticks} ticks after healing: {reason}");
+            SimulationException.Require(_cluster.Scheduler.Now < deadline, $"not whole {ticks} ticks after healing: {reason}");
             next += SimOptions.Tick;
-            Until(() => _cluster.Heart.Now >= next);
+            Until(() => _cluster.Scheduler.Now >= next);
             reason = whyNot();
         }
     }

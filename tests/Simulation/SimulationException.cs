@@ -3,11 +3,11 @@ namespace Simulation;
 /// <summary>An invariant of the simulation was violated.</summary>
 public sealed class SimulationException(string message, Exception? cause = null) : Exception(message, cause)
 {
-    public static void Require(bool holds, string otherwise)
+    public static void Require(bool condition, string message)
     {
-        if (!holds)
+        if (!condition)
         {
-            throw new SimulationException(otherwise);
+            throw new SimulationException(message);
         }
     }
 }

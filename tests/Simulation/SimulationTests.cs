@@ -14,7 +14,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     private const int MaxFailures = 10;
 
     [Fact]
-    public void Clusters_keep_their_promises_and_come_back_whole()
+    public void Clusters_keep_their_invariants_and_converge()
     {
         if (Number("SIM_SEED") is { } only)
         {
@@ -50,22 +50,22 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [InlineData(2843, "as 1975")]
     [InlineData(3035, "as 1076")]
     [InlineData(4044, "a proposal was answered with the result of another leader's entry")]
-    public void A_seed_that_once_failed_keeps_its_promises(int seed, string found)
+    public void A_seed_that_once_failed_passes(int seed, string found)
     {
         output.WriteLine(found);
         new SimRun(SimOptions.FromSeed((ulong)seed)).Run();
     }
 
     [Fact]
-    public void The_same_seed_takes_the_same_course()
+    public void The_same_seed_produces_the_same_run()
     {
-        Assert.Equal(Course(7), Course(7));
-        Assert.NotEqual(Course(7), Course(8));
+        Assert.Equal(Fingerprint(7), Fingerprint(7));
+        Assert.NotEqual(Fingerprint(7), Fingerprint(8));
     }
 
     /// <summary>Guards against runs in which so little happens that they prove nothing.</summary>
     [Fact]
-    public void Clients_get_work_done_under_fire()
+    public void Clients_make_progress_during_faults()
     {
         var statistics = new Statistics();
         for (var seed = 1UL; seed <= 40; seed++)
@@ -77,7 +77,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(statistics.Writes > 40 * 50, statistics.ToString());
     }
 
-    private static ulong Course(ulong seed)
+    private static ulong Fingerprint(ulong seed)
     {
         var run = new SimRun(SimOptions.FromSeed(seed));
         run.Run();

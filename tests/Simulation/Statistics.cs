@@ -23,9 +23,9 @@ public sealed class Statistics
             run.Run();
             Add(run);
         }
-        catch (SimulationException broken)
+        catch (SimulationException failure)
         {
-            _failures.Add(broken.Message);
+            _failures.Add(failure.Message);
         }
     }
 

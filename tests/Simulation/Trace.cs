@@ -6,7 +6,7 @@ namespace Simulation;
 /// A readable log of a run. Lines are recorded only if tracing is on, but every event updates the fingerprint, which shows
 /// whether two runs were identical.
 /// </summary>
-public sealed class Trace(Heart heart, bool isOn)
+public sealed class Trace(EventScheduler scheduler, bool isOn)
 {
     private const int MaxLines = 200_000;
 
@@ -26,7 +26,7 @@ public sealed class Trace(Heart heart, bool isOn)
             return;
         }
 
-        var time = (heart.Now / (double)SimOptions.Tick).ToString("F3", CultureInfo.InvariantCulture);
+        var time = (scheduler.Now / (double)SimOptions.Tick).ToString("F3", CultureInfo.InvariantCulture);
         _lines.Enqueue($"{time,10} {who,-4} {what}");
         if (_lines.Count > MaxLines)
         {
@@ -34,5 +34,5 @@ public sealed class Trace(Heart heart, bool isOn)
         }
     }
 
-    public void Mark(ulong happening) => Fingerprint = (Fingerprint ^ happening ^ (ulong)heart.Now) * 1099511628211UL;
+    public void AddToFingerprint(ulong eventHash) => Fingerprint = (Fingerprint ^ eventHash ^ (ulong)scheduler.Now) * 1099511628211UL;
 }

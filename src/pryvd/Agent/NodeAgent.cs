@@ -28,24 +28,24 @@ namespace Pryvd.Agent;
 /// </summary>
 internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, IDriver driver, NodeImages images) : IWorkloads, IDisposable
 {
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PrepareStopTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StopAllTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Timeout for secrets that the leader has to decrypt.</summary>
-    private static readonly TimeSpan SecretPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan SecretTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly OpenedSecrets _secrets = new((items, cancel) => new SecretOpening(host, leader).OpenAsync(
-        items, new Actor(host.RequireSession().NodeName, -1, 0), DateTime.UtcNow + SecretPatience, cancel));
+    private readonly SecretCache _secrets = new((items, cancel) => new SecretDecryptor(host, leader).OpenAsync(
+        items, new Actor(host.RequireSession().NodeName, -1, 0), DateTime.UtcNow + SecretTimeout, cancel));
 
-    private readonly SemaphoreSlim _turn = new(1);
-    private readonly ProgramRuns _programs = new();
-    private volatile AgentRunner? _running;
+    private readonly SemaphoreSlim _sessionLock = new(1);
+    private readonly ExecSessions _execSessions = new();
+    private volatile AgentRunner? _runner;
 
     public InstanceCounts Counts { get; } = new();
 
-    public TrafficBook Traffic { get; } = new(host.Clock);
+    public TrafficStats Traffic { get; } = new(host.Clock);
 
-    public FigureBook Figures { get; } = new();
+    public MetricHistory Metrics { get; } = new();
 
     /// <summary>Compose projects that are running on this node again although pryvd took them over.</summary>
     public IReadOnlyList<ReturnedProject> Returned { get; private set; } = [];
@@ -54,127 +54,127 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     public bool IsService { get; init; }
 
     /// <summary>Runs this node's share of operations until cancelled.</summary>
-    public required Func<AgentParts, LocalStore, CancellationToken, Task> Operations { get; init; }
+    public required Func<AgentContext, LocalStore, CancellationToken, Task> Operations { get; init; }
 
     /// <summary>Opens the backup repository and returns the error, or an empty string. The argument is null between two sessions.</summary>
-    public required Func<AgentParts?, CancellationToken, Task<string>> BackupRepositoryCheck { get; init; }
+    public required Func<AgentContext?, CancellationToken, Task<string>> BackupRepositoryCheck { get; init; }
 
     /// <summary>The agent's dependencies. Null between sessions.</summary>
-    public AgentParts? Parts => _running?.Parts;
+    public AgentContext? Context => _runner?.Context;
 
     /// <summary>Runs until the session ends. Instances keep running afterwards.</summary>
     public async Task RunAsync(ClusterSession session)
     {
-        await _turn.WaitAsync();
+        await _sessionLock.WaitAsync();
         try
         {
             using var local = LocalStore.Open(host.Folder.LocalPath);
-            using var fetcher = new ArtifactFetcher(artifacts, sha256 => AgentParts.PeersFor(session, sha256));
+            using var fetcher = new ArtifactFetcher(artifacts, sha256 => AgentContext.PeersFor(session, sha256));
             var self = Self(session);
-            CloseLogs(self.Paths);
-            AgentSelf SelfNow() => self with { Address = HostOf(host.Address), Bind = $"{host.Own.Local}" };
-            var parts = new AgentParts
+            RestrictLogFolder(self.Paths);
+            AgentSelf SelfNow() => self with { Address = HostOf(host.Address), Bind = $"{host.OwnAddress.Local}" };
+            var context = new AgentContext
             {
-                SelfNow = SelfNow,
+                GetSelf = SelfNow,
                 Session = session,
                 Driver = driver,
-                Programs = _programs,
+                ExecSessions = _execSessions,
                 Memory = new MemoryFile(local),
-                Versions = new VersionMaker(self, fetcher, UnpackLimits.Default, driver, images)
+                Versions = new VersionInstaller(self, fetcher, UnpackLimits.Default, driver, images)
                 {
-                    StayOf = (component, content) => FormerVersions.StayOf(session.Store.Read().State.Running, component, content),
+                    StayOf = (component, content) => VersionRetentionPolicy.RetentionOf(session.Store.Read().State.Running, component, content),
                 },
                 Images = images,
                 Counts = Counts,
-                Work = new WorkMemory(local),
-                Restarts = new RestartBook(local, host.Clock),
-                TellReturned = projects => Returned = projects,
+                Work = new WorkJournal(local),
+                Restarts = new RestartHistory(local, host.Clock),
+                ReportReturnedProjects = projects => Returned = projects,
                 Hooks = new HookRunner(() => session.Store.Read().State, SelfNow, _secrets, driver),
                 Folders = new HomeFolders(self.Paths, session.ClusterId, host.Clock),
                 Leader = leader,
                 Secrets = _secrets,
-                Files = new FileFolder(self.Paths),
+                Files = new RenderedFiles(self.Paths),
                 IsService = IsService,
                 Mirror = stop => ArtifactMirror.RunAsync(session, artifacts, fetcher, stop),
             };
             var runner = new AgentRunner(
-                parts, stop => Operations(parts, local, stop), new NodeMeter(host.Folder.Path), new TagPlugins(host.Options.TagPlugins, problem => host.Logger.LogWarning("{Problem}", problem)) { Driver = driver });
-            _running = runner;
+                context, stop => Operations(context, local, stop), new NodeMeter(host.Folder.Path), new TagPlugins(host.Options.TagPlugins, error => host.Logger.LogWarning("{Problem}", error)) { Driver = driver });
+            _runner = runner;
             var run = runner.RunAsync();
             await Task.WhenAll(
                 run,
-                session.Faults.KeepAsync("reading the logs of proxies", () => new TrafficWatch(parts, local, Traffic).RunAsync(run), run),
-                session.Faults.KeepAsync(parts.Certificates.Periodic(parts, run), run),
-                session.Faults.KeepAsync("collecting this node's metrics", () => new FigureWatch(session, driver.ListAsync, Figures, Traffic, host.Folder.Path).RunAsync(run), run));
+                session.Faults.RunWithRestartAsync("reading the logs of proxies", () => new TrafficCollector(context, local, Traffic).RunAsync(run), run),
+                session.Faults.RunWithRestartAsync(context.Certificates.Periodic(context, run), run),
+                session.Faults.RunWithRestartAsync("collecting this node's metrics", () => new MetricSampler(session, driver.ListAsync, Metrics, Traffic, host.Folder.Path).RunAsync(run), run));
         }
         finally
         {
-            _running = null;
-            _turn.Release();
+            _runner = null;
+            _sessionLock.Release();
         }
     }
 
     /// <summary>Prepares for a planned stop of the daemon, so that instances with a lease keep running through it.</summary>
-    public Task PrepareStopAsync() => _running?.PrepareStopAsync(StopPatience) ?? Task.CompletedTask;
+    public Task PrepareStopAsync() => _runner?.PrepareStopAsync(PrepareStopTimeout) ?? Task.CompletedTask;
 
     /// <summary>
     /// Handles a machine shutdown: notifies the cluster, then stops the instances as their component files specify.
     /// </summary>
-    /// <param name="takes">Receives the time that the shutdown may take.</param>
-    public Task EndMachineAsync(Action<TimeSpan> takes) => _running?.EndMachineAsync(takes) ?? Task.CompletedTask;
+    /// <param name="extendTimeout">Receives the time that the shutdown may take.</param>
+    public Task ShutDownMachineAsync(Action<TimeSpan> extendTimeout) => _runner?.ShutDownMachineAsync(extendTimeout) ?? Task.CompletedTask;
 
     /// <summary>Applies an operator's decision about a home on this node whose data is missing.</summary>
     /// <exception cref="RpcException">The decision was rejected or could not be applied.</exception>
     public Task<DecideDataReply> DecideDataAsync(DecideDataRequest request, CancellationToken cancel) =>
-        _running?.DecideDataAsync(request, cancel) ?? throw Errors.NoLeader("This node is changing its cluster membership");
+        _runner?.DecideDataAsync(request, cancel) ?? throw Errors.NoLeader("This node is changing its cluster membership");
 
     /// <summary>Runs a discovery command, which lists machines.</summary>
     /// <returns>The command's output, and an error message or null.</returns>
-    public Task<(string Output, string? Problem)> RunCommandAsync(IReadOnlyList<string> command, TimeSpan patience, int maxOutput, CancellationToken cancel) =>
-        FactProgram.RunAsync(driver, command, patience, maxOutput, cancel);
+    public Task<(string Output, string? Problem)> RunCommandAsync(IReadOnlyList<string> command, TimeSpan timeout, int maxOutput, CancellationToken cancel) =>
+        HostCommand.RunAsync(driver, command, timeout, maxOutput, cancel);
 
     /// <summary>Renders the configuration that an instance on this node would get if it started now.</summary>
     /// <exception cref="RpcException">The instance is not on this node.</exception>
     public Task<RenderInstanceReply> RenderAsync(RenderInstanceRequest request, CancellationToken cancel) =>
-        _running?.RenderAsync(request, cancel) ?? throw Errors.NoLeader("This node is changing its cluster membership");
+        _runner?.RenderAsync(request, cancel) ?? throw Errors.NoLeader("This node is changing its cluster membership");
 
     /// <summary>Returns the status of the parts of a component's instances on this node.</summary>
-    public Task<ReadPartsReply> ReadPartsAsync(ReadPartsRequest request, CancellationToken cancel) => Running().ReadPartsAsync(request.Component, cancel);
+    public Task<ReadPartsReply> ReadPartsAsync(ReadPartsRequest request, CancellationToken cancel) => RequireRunner().ReadPartsAsync(request.Component, cancel);
 
     /// <summary>Restarts one part of an instance on this node.</summary>
     /// <exception cref="RpcException">The part is not running on this node.</exception>
-    public Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel) => Running().RestartPartAsync(request, cancel);
+    public Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel) => RequireRunner().RestartPartAsync(request, cancel);
 
-    public Task<string> CheckBackupRepositoryAsync(CancellationToken cancel) => BackupRepositoryCheck(Parts, cancel);
+    public Task<string> CheckBackupRepositoryAsync(CancellationToken cancel) => BackupRepositoryCheck(Context, cancel);
 
     public IReadOnlyList<HostTraffic> ReadTraffic() => Traffic.Read();
 
-    public IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> ReadStandbys() => Parts?.Standbys.All ?? [];
+    public IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> ReadStandbys() => Context?.Standbys.All ?? [];
 
-    public GetFiguresReply ReadMetrics(GetFiguresRequest request) => Figures.Read(request);
+    public GetFiguresReply ReadMetrics(GetFiguresRequest request) => Metrics.Read(request);
 
-    private AgentRunner Running() => _running ?? throw Errors.NoLeader("This node is changing its cluster membership");
+    private AgentRunner RequireRunner() => _runner ?? throw Errors.NoLeader("This node is changing its cluster membership");
 
     /// <summary>Runs a program in an instance on this node until the program exits or the client disconnects.</summary>
     /// <exception cref="RpcException">The program could not be started.</exception>
-    public Task RunProgramAsync(ProgramOrder order, IAsyncStreamReader<ProgramInput> from, IServerStreamWriter<ProgramOutput> to, CancellationToken over) =>
-        Parts is { } parts ? _programs.RunAsync(parts, order, from, to, over) : throw Errors.NoLeader("This node is changing its cluster membership");
+    public Task ExecAsync(ProgramOrder request, IAsyncStreamReader<ProgramInput> from, IServerStreamWriter<ProgramOutput> to, CancellationToken cancel) =>
+        Context is { } context ? _execSessions.RunAsync(context, request, from, to, cancel) : throw Errors.NoLeader("This node is changing its cluster membership");
 
     /// <summary>
     /// Stops all runs after the node has left its cluster, which may start the same instances elsewhere. The driver kills a run
     /// after its grace period.
     /// </summary>
-    public async Task EndRunsAsync()
+    public async Task StopAllRunsAsync()
     {
-        await _turn.WaitAsync();
+        await _sessionLock.WaitAsync();
         try
         {
-            using var patience = new CancellationTokenSource(EndPatience);
+            using var timeout = new CancellationTokenSource(StopAllTimeout);
             using var local = LocalStore.Open(host.Folder.LocalPath);
-            var obeyed = new MemoryFile(local).Read().Obeyed;
-            foreach (var run in (await driver.ListAsync(patience.Token)).Where(run => run.End is null))
+            var assignments = new MemoryFile(local).Read().Accepted;
+            foreach (var run in (await driver.ListAsync(timeout.Token)).Where(run => run.End is null))
             {
-                await EndRunAsync(run, obeyed.GetValueOrDefault(run.Instance)?.Stop ?? StopPolicy.Default, patience.Token);
+                await StopRunAsync(run, assignments.GetValueOrDefault(run.Instance)?.Stop ?? StopPolicy.Default, timeout.Token);
             }
         }
         catch (Exception failure) when (failure is IOException or DriverException or GuardLostException or OperationCanceledException or StoreException)
@@ -183,14 +183,14 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         }
         finally
         {
-            _turn.Release();
+            _sessionLock.Release();
         }
     }
 
-    public void Dispose() => _turn.Dispose();
+    public void Dispose() => _sessionLock.Dispose();
 
     /// <summary>Logs a failure instead of throwing, so that the remaining runs are still stopped.</summary>
-    private async Task EndRunAsync(DriverInstance run, StopPolicy stop, CancellationToken cancel)
+    private async Task StopRunAsync(DriverInstance run, StopPolicy stop, CancellationToken cancel)
     {
         try
         {
@@ -206,7 +206,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     /// <summary>
     /// Keeps other users of the machine from reading component logs. The guard creates the subfolders and writes the logs.
     /// </summary>
-    private static void CloseLogs(AgentPaths paths)
+    private static void RestrictLogFolder(AgentPaths paths)
     {
         const UnixFileMode ownerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
         Directory.CreateDirectory(paths.Logs, ownerOnly);
@@ -217,7 +217,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     private AgentSelf Self(ClusterSession session) => new(
         new NodeId(session.NodeId), Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8)), session.NodeName, host.Options.Datacenter, HostOf(host.Address), Path.GetFullPath(host.Options.Socket), new AgentPaths(Path.GetFullPath(host.Folder.Path)))
     {
-        Bind = $"{host.Own.Local}",
+        Bind = $"{host.OwnAddress.Local}",
         User = Environment.UserName,
         Locale = LoginLocale.Read(),
         StatsdPort = host.Options.Statsd,

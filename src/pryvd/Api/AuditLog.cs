@@ -19,7 +19,7 @@ namespace Pryvd.Api;
 internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterceptor
 {
     private const string PublicApi = "/pryv.v1.";
-    private const string Output = PublicApi + "Logs/";
+    private const string LogsService = PublicApi + "Logs/";
     private const int MaxText = 512;
     private static readonly object SubjectKey = new();
 
@@ -32,10 +32,10 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
     protected override Task<T> RunAsync<T>(ServerCallContext context, object? request, Func<Task<T>> next)
     {
         // A node that may decrypt secrets for its instances does not necessarily reveal them to its local users.
-        if (request is IMessage asked && Acts.Reveals(asked) && host.Session is { } session && session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { } own && !own.MayOperate())
+        if (request is IMessage message && MethodAccess.RevealsSecrets(message) && host.Session is { } session && session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { } own && !own.MayOperate())
         {
-            log.Security("{Method:l} was refused to uid {Uid} on {Node:l}: no secrets are shown there", context.Method, Caller.Of(context, own.Name).Uid, own.Name);
-            throw new RpcException(new Status(StatusCode.PermissionDenied, own.OnlyLooks()));
+            log.Security("{Method:l} was refused to uid {Uid} on {Node:l}: no secrets are shown there", context.Method, Caller.Identify(context, own.Name).Uid, own.Name);
+            throw new RpcException(new Status(StatusCode.PermissionDenied, own.ReadOnlyMessage()));
         }
 
         return IsAudited(context.Method) ? AuditAsync(context, next) : next();
@@ -43,7 +43,7 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
 
     private async Task<T> AuditAsync<T>(ServerCallContext context, Func<Task<T>> next)
     {
-        var actor = Caller.Of(context, host.Session?.NodeName ?? host.Options.Name);
+        var actor = Caller.Identify(context, host.Session?.NodeName ?? host.Options.Name);
         var start = Stopwatch.GetTimestamp();
         try
         {
@@ -67,19 +67,19 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
     /// Logs the start of a program that an operator runs in an instance. Its outcome is logged like that of any call. Its input
     /// is never logged.
     /// </summary>
-    public void Entered(Actor actor, string instance, string node, string command) => log.ForContext(LogCategory.Property, LogCategory.Audit).Information(
+    public void ExecStarted(Actor actor, string instance, string node, string command) => log.ForContext(LogCategory.Property, LogCategory.Audit).Information(
         "{Command:l} begins in {Instance:l} on {Place:l} for uid {Uid}, pid {Pid} on {Node:l}", Clip.To(command, MaxText), instance, node, actor.Uid, actor.Pid, actor.Node);
 
     /// <summary>Logs the start of such a program on the instance's node, for a caller whom another node authorized.</summary>
     /// <param name="caller">The caller, as formatted by <see cref="NameOf"/> on that node.</param>
-    public static void EnteredFrom(Serilog.ILogger log, string caller, string instance, string command) => log.ForContext(LogCategory.Property, LogCategory.Audit).Information(
+    public static void RemoteExecStarted(Serilog.ILogger log, string caller, string instance, string command) => log.ForContext(LogCategory.Property, LogCategory.Audit).Information(
         "{Command:l} begins in {Instance:l} for {Caller:l}", Clip.To(command, MaxText), instance, Clip.To(caller, MaxText));
 
     /// <summary>Formats a caller for the audit log of another node.</summary>
     public static string NameOf(Actor actor) => string.Create(CultureInfo.InvariantCulture, $"{(actor.Remote.Length > 0 ? actor.Remote : $"uid {actor.Uid}, pid {actor.Pid}")} on {actor.Node}");
 
     /// <summary>Logs that all data of a user was exported to a caller.</summary>
-    public void Given(Actor actor, string user) => log.Security("All data of user {User:l} is given to uid {Uid}, pid {Pid} on {Node:l}", Clip.To(user, MaxText), actor.Uid, actor.Pid, actor.Node);
+    public void UserDataExported(Actor actor, string user) => log.Security("All data of user {User:l} is given to uid {Uid}, pid {Pid} on {Node:l}", Clip.To(user, MaxText), actor.Uid, actor.Pid, actor.Node);
 
     /// <summary>Logs a write over HTTP that the caller was not permitted to make.</summary>
     public void Refused(string method, RemoteCaller? caller) => log.Security("{Method:l} was refused to {Caller:l} over HTTP", method, caller?.ToString() ?? "a caller without a token");
@@ -87,7 +87,7 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
     /// <summary>
     /// Reads are too frequent to audit. Instance logs are the exception, because they may contain personal data.
     /// </summary>
-    private static bool IsAudited(string method) => Audited.GetOrAdd(method, static name => name.StartsWith(PublicApi, StringComparison.Ordinal) && (Acts.Changes(name) || name.StartsWith(Output, StringComparison.Ordinal)));
+    private static bool IsAudited(string method) => Audited.GetOrAdd(method, static name => name.StartsWith(PublicApi, StringComparison.Ordinal) && (MethodAccess.IsWrite(name) || name.StartsWith(LogsService, StringComparison.Ordinal)));
 
     private void Write(ServerCallContext context, Actor actor, long start, Status status)
     {
@@ -98,13 +98,13 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
             return;
         }
 
-        var subject = context.UserState.TryGetValue(SubjectKey, out var said) ? (string)said : "";
+        var subject = context.UserState.TryGetValue(SubjectKey, out var value) ? (string)value : "";
         var entry = new CallEntry(
             context.Method, Clip.To(subject, MaxText), actor, status.StatusCode, (long)Stopwatch.GetElapsedTime(start).TotalMilliseconds, Clip.To(status.Detail ?? "", MaxText));
-        log.Write(entry.At(DateTimeOffset.Now, level, isRefused ? LogCategory.OfSecurity : LogCategory.OfAudit));
+        log.Write(entry.ToLogEvent(DateTimeOffset.Now, level, isRefused ? LogCategory.SecurityProperty : LogCategory.AuditProperty));
     }
 
-    private sealed class CallEntry(string method, string subject, Actor actor, StatusCode outcome, long elapsedMs, string detail) : WholeEntry
+    private sealed class CallEntry(string method, string subject, Actor actor, StatusCode outcome, long elapsedMs, string detail) : CompactLogEntry
     {
         public override string Message => string.Create(
             CultureInfo.InvariantCulture,

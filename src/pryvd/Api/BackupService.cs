@@ -20,24 +20,24 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
 
     private const string RestoreMethod = "/pryv.v1.Backups/RestoreBackup";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan OpeningPatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RepositoryOpenTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly Rehoming _rehoming = new(host, leader);
+    private readonly InstanceReassigner _rehoming = new(host, leader);
 
     public void Register()
     {
         writes.Register<CreateBackupRequest>(CreateMethod, "backup create", request => request.RequestId, (request, envelope) =>
         {
             var state = host.RequireSession().Store.Read().State;
-            BackupRequest.RequirePlace(state);
-            envelope.PutJob = JobRecords.Of(new JobChange(BackupJob.Of(state, BackupRequest.Of(state, host.RequireStore().Users.At, request)), []));
+            BackupRequest.RequireRepository(state);
+            envelope.PutJob = JobRecords.ToProto(new JobChange(BackupJob.Create(state, BackupRequest.Resolve(state, host.RequireStore().Users.Get, request)), []));
             envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
         });
         writes.Register<RestoreBackupRequest>(RestoreMethod, "backup restore", request => request.RequestId, (request, envelope) =>
         {
-            envelope.PutJob = JobRecords.Of(new JobChange(Restoring(host.RequireSession().Store.Read().State, request), []));
+            envelope.PutJob = JobRecords.ToProto(new JobChange(CreateRestoreJob(host.RequireSession().Store.Read().State, request), []));
             envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
         });
     }
@@ -47,31 +47,31 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         // The state must be current, because a node may have just been removed through another node.
         await Reads.ConfirmAsync(host.RequireSession(), context);
         var state = host.RequireSession().Store.Read().State;
-        _ = Restoring(state, request);
-        if (request.User.Length == 0 && BackupJob.HeldBy(state, Requested.Instance(request.Instance)) is { } held)
+        _ = CreateRestoreJob(state, request);
+        if (request.User.Length == 0 && BackupJob.SourceAssignment(state, RequestParser.ParseInstance(request.Instance)) is { } assignment)
         {
-            await RequireNodeAsync(state, held, request, context);
+            await RequireNodeAsync(state, assignment, request, context);
         }
 
         return await writes.SendAsync<WriteReply>(request, request.User.Length > 0 ? $"user/{request.Component}: {Clip.To(request.User, Names.MaxName)}" : $"instance/{request.Instance}{(request.To.Length > 0 ? $" to {Clip.To(request.To, Names.MaxName)}" : "")}{(request.MayLeave ? ", also out of its place" : "")}", context);
     }
 
     /// <summary>A backup is restored on the instance's node, so the instance must have one.</summary>
-    private async Task RequireNodeAsync(ClusterState state, Assignment held, RestoreBackupRequest request, ServerCallContext context)
+    private async Task RequireNodeAsync(ClusterState state, Assignment assignment, RestoreBackupRequest request, ServerCallContext context)
     {
         if (!request.OnlyVerify)
         {
-            await _rehoming.EnsureAsync(held.Instance, request.To, request.Cause.Length > 0 ? request.Cause : "backup restore", request.MayLeave, context);
+            await _rehoming.EnsureAsync(assignment.Instance, request.To, request.Cause.Length > 0 ? request.Cause : "backup restore", request.MayLeave, context);
         }
-        else if (LostHome.IsHomeGone(state, held))
+        else if (LostHome.IsHomeNodeRemoved(state, assignment))
         {
-            throw Errors.Conflict($"{held.Instance} has no node to try the backup on: {LostHome.Why(state, held)}.");
+            throw Errors.Conflict($"{assignment.Instance} has no node to try the backup on: {LostHome.Explain(state, assignment)}.");
         }
     }
 
     public override Task<WriteReply> CreateBackup(CreateBackupRequest request, ServerCallContext context)
     {
-        BackupRequest.RequirePlace(host.RequireSession().Store.Read().State);
+        BackupRequest.RequireRepository(host.RequireSession().Store.Read().State);
         return writes.SendAsync<WriteReply>(request, $"backup/{(request.Subjects.Count + request.Users.Count == 0 ? "all" : string.Join(' ', request.Subjects.Concat(request.Users)))}", context);
     }
 
@@ -85,7 +85,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
     {
         var session = host.RequireSession();
         InstanceNode.RequireOperator(session);
-        var nodes = session.Store.Read().State.Nodes.Living.Where(node => node.Has(Duty.Worker)).ToList();
+        var nodes = session.Store.Read().State.Nodes.Active.Where(node => node.Has(Duty.Worker)).ToList();
         var reply = new FindPlaceReply();
         foreach (var one in await Task.WhenAll(nodes.Select(node => FindOnAsync(session, node, request, context))))
         {
@@ -99,14 +99,14 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
     public static async Task<FindPlaceReply> FindHereAsync(NodeHost host, FindPlaceRequest request, CancellationToken cancel)
     {
         var self = host.RequireSession().NodeName;
-        return Places.NodeOf(request.Folder) is null
-            ? SharedFolder.MarkOf(request.Folder) == request.Mark ? new FindPlaceReply() : new FindPlaceReply { Missing = { self } }
-            : await host.Workloads.CheckBackupRepositoryAsync(cancel) is { Length: > 0 } problem ? new FindPlaceReply { Problems = { [self] = problem } } : new FindPlaceReply();
+        return BackupLocations.NodeOf(request.Folder) is null
+            ? SharedFolder.FingerprintOf(request.Folder) == request.Mark ? new FindPlaceReply() : new FindPlaceReply { Missing = { self } }
+            : await host.Workloads.CheckBackupRepositoryAsync(cancel) is { Length: > 0 } error ? new FindPlaceReply { Problems = { [self] = error } } : new FindPlaceReply();
     }
 
     private async Task<FindPlaceReply> FindOnAsync(ClusterSession session, Model.Node node, FindPlaceRequest request, ServerCallContext context)
     {
-        var isOpened = Places.NodeOf(request.Folder) is not null;
+        var opensRepository = BackupLocations.NodeOf(request.Folder) is not null;
         try
         {
             if (node.Id.Value == session.NodeId)
@@ -114,12 +114,12 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
                 return await FindHereAsync(host, request, context.CancellationToken);
             }
 
-            if (isOpened && node.CommandVersion < CommandVersions.Fourth)
+            if (opensRepository && node.CommandVersion < CommandVersions.Fourth)
             {
                 return new FindPlaceReply { Unknown = { node.Name } };
             }
 
-            return await session.Channels.Client(node.Id.Value, node.Address).FindPlaceAsync(request, deadline: DateTime.UtcNow + (isOpened ? OpeningPatience : Patience), cancellationToken: context.CancellationToken).ResponseAsync;
+            return await session.Channels.Client(node.Id.Value, node.Address).FindPlaceAsync(request, deadline: DateTime.UtcNow + (opensRepository ? RepositoryOpenTimeout : Timeout), cancellationToken: context.CancellationToken).ResponseAsync;
         }
         catch (RpcException)
         {
@@ -128,35 +128,35 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
     }
 
     /// <summary>Validates the request and builds the restore job from the given state.</summary>
-    private Job Restoring(ClusterState state, RestoreBackupRequest request)
+    private Job CreateRestoreJob(ClusterState state, RestoreBackupRequest request)
     {
-        if (request is { Copy: RestoreJob.Kept, OnlyVerify: false, User.Length: 0 })
+        if (request is { Copy: RestoreJob.PreUpdate, OnlyVerify: false, User.Length: 0 })
         {
-            return RestoreJob.Of(Restorable(state, request), request.Copy, isTest: false);
+            return RestoreJob.Create(InstancesToRestore(state, request), request.Copy, isTest: false);
         }
 
-        BackupRequest.RequirePlace(state);
+        BackupRequest.RequireRepository(state);
         if (!Names.IsHex(request.Copy, 8, 64))
         {
             throw Errors.Invalid($"'{Clip.To(request.Copy, 80)}' is not a backup id; 'pryvd backup list' shows them.");
         }
 
-        return request.User.Length > 0 ? UserRestoreRequest.Of(state, host.RequireStore().Users, request) : RestoreJob.Of(Restorable(state, request), request.Copy, request.OnlyVerify);
+        return request.User.Length > 0 ? UserRestoreRequest.CreateJob(state, host.RequireStore().Users, request) : RestoreJob.Create(InstancesToRestore(state, request), request.Copy, request.OnlyVerify);
     }
 
     /// <returns>All replicas of the instance, the primary first.</returns>
-    private static IEnumerable<InstanceId> Restorable(ClusterState state, RestoreBackupRequest request)
+    private static IEnumerable<InstanceId> InstancesToRestore(ClusterState state, RestoreBackupRequest request)
     {
-        if (!InstanceId.TryParse(request.Instance, out var instance) || BackupJob.HeldBy(state, instance) is not { } held)
+        if (!InstanceId.TryParse(request.Instance, out var instance) || BackupJob.SourceAssignment(state, instance) is not { } assignment)
         {
             throw Errors.NotFound($"There is no instance {Clip.To(request.Instance, Names.MaxName)} with a node; 'pryvd component list' shows those that exist.");
         }
 
-        if (!held.Spec.KeepsData)
+        if (!assignment.Spec.KeepsData)
         {
             throw Errors.Invalid($"{instance} keeps no data: its component has 'home: anywhere'.");
         }
 
-        return request.OnlyVerify ? [held.Instance] : Yielding.Others(state, held).Prepend(held.Instance);
+        return request.OnlyVerify ? [assignment.Instance] : AutomaticSwitchovers.OtherReplicas(state, assignment).Prepend(assignment.Instance);
     }
 }

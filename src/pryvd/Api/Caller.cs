@@ -13,9 +13,9 @@ namespace Pryvd.Api;
 /// </summary>
 internal static class Caller
 {
-    private static readonly ConditionalWeakTable<Socket, Known> Sockets = [];
+    private static readonly ConditionalWeakTable<Socket, CachedCaller> Sockets = [];
 
-    public static Actor Of(ServerCallContext context, string node)
+    public static Actor Identify(ServerCallContext context, string node)
     {
         var features = context.GetHttpContext().Features;
         var socket = features.Get<IConnectionSocketFeature>()?.Socket;
@@ -24,10 +24,10 @@ internal static class Caller
             return new Actor(node, -1, 0) { Remote = features.Get<RemoteCaller>()?.ToString() ?? "" };
         }
 
-        return Sockets.GetValue(socket, static socket => new Known(PeerCredentials.Of(socket))).On(node);
+        return Sockets.GetValue(socket, static socket => new CachedCaller(PeerCredentials.FromSocket(socket))).On(node);
     }
 
-    private sealed class Known(PeerCredentials peer)
+    private sealed class CachedCaller(PeerCredentials peer)
     {
         private Actor _actor = new("", (int)peer.Uid, peer.Pid);
 

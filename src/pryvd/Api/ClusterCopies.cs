@@ -17,13 +17,13 @@ internal static class ClusterCopies
     {
         var state = session.Store.Read().State;
         var request = new ListCopiesRequest { Component = component, Measure = measure };
-        var lists = await Task.WhenAll(state.Nodes.Living.Select(node => ListNodeAsync(session, node, request, cancel)));
+        var lists = await Task.WhenAll(state.Nodes.Active.Select(node => ListNodeAsync(session, node, request, cancel)));
 
         var nowMs = session.Time.NowMs;
         var copies = lists.SelectMany(list => list.Copies)
             .Select(copy => CopyPolicy.Describe(copy, state, nowMs))
             .OrderByDescending(copy => copy.TimeMs);
-        var removed = state.Nodes.Gone.Select(node => new UnlistedNode(node.Id, node.Name, UnlistedReason.Removed));
+        var removed = state.Nodes.Removed.Select(node => new UnlistedNode(node.Id, node.Name, UnlistedReason.Removed));
         return new CopyList([.. copies], [.. lists.SelectMany(list => list.Unlisted), .. removed]);
     }
 
@@ -37,7 +37,7 @@ internal static class ClusterCopies
                 return new CopyList(await LocalCopies.ListAsync(session, request.Component, request.Measure, cancel), []);
             }
 
-            var timeout = request.Measure && !node.IsSilent ? CallTimeout + LocalCopies.MeasureTimeout : CallTimeout;
+            var timeout = request.Measure && !node.IsUnresponsive ? CallTimeout + LocalCopies.MeasureTimeout : CallTimeout;
             var reply = await session.Channels.Client(node.Id.Value, node.Address)
                 .ListCopiesAsync(request, deadline: DateTime.UtcNow + timeout, cancellationToken: cancel);
             return new CopyList([.. reply.Copies.Select(info => CopyMessages.FromProto(info, node.Id))], []);

@@ -16,19 +16,19 @@ namespace Pryvd.Api;
 /// <summary>The API for creating, joining and leaving a cluster, and for its status.</summary>
 internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluster.ClusterBase
 {
-    private static readonly TimeSpan SettlePatience = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan TimeToAnswer = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ReplyMargin = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     public override Task<InitReply> Init(InitRequest request, ServerCallContext context) => host.ChangeAsync(async () =>
     {
         RequireNew();
         var name = request.ClusterName.Length > 0 ? request.ClusterName : "pryvd";
-        var recovery = await GuardAsync(() => InitFlow.RunAsync(host, name, request.Group, Writes(request.Vars)));
+        var recovery = await MapIdentityErrorsAsync(() => InitFlow.RunAsync(host, name, request.Group, Writes(request.Vars)));
         var session = host.RequireSession();
         await UntilAsync(() => session.Store.Read().State.Cluster is not null, "The first command was not applied", context.CancellationToken);
         var token = await leader.CallAsync<CreateTokenReply>(
-            "/pryv.v1.Tokens/CreateToken", new CreateTokenRequest(), Caller.Of(context, session.NodeName), context.Deadline, context.CancellationToken);
+            "/pryv.v1.Tokens/CreateToken", new CreateTokenRequest(), Caller.Identify(context, session.NodeName), context.Deadline, context.CancellationToken);
         return new InitReply
         {
             ClusterId = session.Identity.Cluster.ClusterId,
@@ -47,12 +47,12 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
             throw Errors.Invalid("No peer was given; name a member of the cluster as HOST or HOST:PORT.");
         }
 
-        DateTime? until = context.Deadline == DateTime.MaxValue ? null : context.Deadline - TimeToAnswer;
+        DateTime? until = context.Deadline == DateTime.MaxValue ? null : context.Deadline - ReplyMargin;
         await host.ChangeAsync(async () =>
         {
             RequireNew();
-            await Say(responseStream, "admit", $"Asking {string.Join(", ", peers)} for admission", 10);
-            await GuardAsync(async () =>
+            await ReportProgress(responseStream, "admit", $"Asking {string.Join(", ", peers)} for admission", 10);
+            await MapIdentityErrorsAsync(async () =>
             {
                 await JoinFlow.RunAsync(host, peers, request.Token, request.Group, Writes(request.Vars), until, context.CancellationToken);
                 return true;
@@ -60,11 +60,11 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
             return true;
         });
         var session = host.RequireSession();
-        await Say(responseStream, "catch-up", "Admitted; getting the state from the peers", 50);
+        await ReportProgress(responseStream, "catch-up", "Admitted; getting the state from the peers", 50);
         await UntilAsync(
             () => session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { State: NodeState.Ready } && session.LeaderSilence is not null,
             "The state has not arrived yet; the node keeps trying, see 'pryvd status'", context.CancellationToken, until);
-        await Say(responseStream, "done", $"Node {session.NodeName} is a member of cluster {session.Identity.Cluster.ClusterName}", 100, done: true);
+        await ReportProgress(responseStream, "done", $"Node {session.NodeName} is a member of cluster {session.Identity.Cluster.ClusterName}", 100, done: true);
     }
 
     public override async Task Leave(LeaveRequest request, IServerStreamWriter<Progress> responseStream, ServerCallContext context)
@@ -79,13 +79,13 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
             await LeaveCluster(request, responseStream, context);
         }
 
-        await Say(responseStream, "wipe", "Removing identity and cluster data from use", 80);
-        await host.EndRejoiningAsync();
-        var kept = await host.ChangeAsync(() => LeaveFlow.WipeAsync(host, request.Purge));
-        await Say(responseStream, "done", $"This node is in no cluster; {WhatStays(request.Purge, kept)}", 100, done: true);
+        await ReportProgress(responseStream, "wipe", "Removing identity and cluster data from use", 80);
+        await host.CancelRejoinAsync();
+        var archivePath = await host.ChangeAsync(() => LeaveFlow.WipeAsync(host, request.Purge));
+        await ReportProgress(responseStream, "done", $"This node is in no cluster; {DescribeRemainingData(request.Purge, archivePath)}", 100, done: true);
     }
 
-    public override Task<StatusReply> GetStatus(StatusRequest request, ServerCallContext context) => Task.FromResult(NodeStatus.Of(host));
+    public override Task<StatusReply> GetStatus(StatusRequest request, ServerCallContext context) => Task.FromResult(NodeStatus.Create(host));
 
     public override Task<NewRequestIdReply> NewRequestId(NewRequestIdRequest request, ServerCallContext context) => Task.FromResult(
         new NewRequestIdReply { RequestId = RequestIds.New(host.RequireSession().Store.Applied).ToString() });
@@ -94,13 +94,13 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
     /// Describes what remains on this node after it has left. The data of instances belongs to the operator and is never deleted
     /// here.
     /// </summary>
-    /// <param name="kept">The result of <see cref="LeaveFlow.WipeAsync"/>.</param>
-    private string WhatStays(bool purge, string? kept)
+    /// <param name="archivePath">The result of <see cref="LeaveFlow.WipeAsync"/>.</param>
+    private string DescribeRemainingData(bool purge, string? archivePath)
     {
         var homes = new AgentPaths(Path.GetFullPath(host.Folder.Path)).Homes;
-        var state = kept switch
+        var state = archivePath switch
         {
-            not null => $"its log and state are kept in {kept}",
+            not null => $"its log and state are kept in {archivePath}",
             null when purge => "its log and state are deleted",
             null => "it had neither log nor state",
         };
@@ -114,57 +114,57 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
         var session = host.RequireSession();
         if (session is MemberSession { Runner.Status.Role: RaftRole.Leader } leading)
         {
-            await Say(responseStream, "transfer", "Handing leadership over", 20);
+            await ReportProgress(responseStream, "transfer", "Handing leadership over", 20);
             await LeaveFlow.HandOverAsync(leading, context.CancellationToken);
         }
 
-        await Say(responseStream, "remove", "Asking the cluster to remove this node", 40);
-        await leader.CallAsync<WriteReply>(request, context, Caller.Of(context, session.NodeName));
+        await ReportProgress(responseStream, "remove", "Asking the cluster to remove this node", 40);
+        await leader.CallAsync<WriteReply>(request, context, Caller.Identify(context, session.NodeName));
     }
 
     private void RequireNew()
     {
-        if (host.Standing != NodeStanding.New)
+        if (host.Phase != NodePhase.New)
         {
             throw Errors.Conflict($"This node already belongs to cluster {host.Identity?.Cluster.ClusterName}; leave it first with 'pryvd leave'.");
         }
     }
 
     /// <summary>Returns identity errors to the caller as invalid arguments.</summary>
-    private static async Task<T> GuardAsync<T>(Func<Task<T>> step)
+    private static async Task<T> MapIdentityErrorsAsync<T>(Func<Task<T>> step)
     {
         try
         {
             return await step();
         }
-        catch (IdentityException problem)
+        catch (IdentityException failure)
         {
-            throw Errors.Invalid(problem.Message);
+            throw Errors.Invalid(failure.Message);
         }
     }
 
-    private async Task UntilAsync(Func<bool> reached, string otherwise, CancellationToken cancel, DateTime? until = null)
+    private async Task UntilAsync(Func<bool> reached, string timeoutMessage, CancellationToken cancel, DateTime? until = null)
     {
-        var giveUp = until is { } end ? Deadline.Of(end, TimeSpan.Zero, SettlePatience) : Deadline.In(SettlePatience);
+        var deadline = until is { } end ? Deadline.FromCall(end, TimeSpan.Zero, SettleTimeout) : Deadline.In(SettleTimeout);
         while (!reached())
         {
-            if (host.Standing == NodeStanding.Stopped)
+            if (host.Phase == NodePhase.Stopped)
             {
-                throw Errors.Stopped(host.Problem);
+                throw Errors.Stopped(host.Error);
             }
 
-            if (giveUp.IsOver)
+            if (deadline.IsExpired)
             {
-                throw Errors.NoLeader(otherwise);
+                throw Errors.NoLeader(timeoutMessage);
             }
 
-            await Task.Delay(Pause, cancel);
+            await Task.Delay(PollInterval, cancel);
         }
     }
 
     private static IEnumerable<VarWrite> Writes(IDictionary<string, string> vars) =>
         vars.Select(v => new VarWrite { Key = v.Key, Json = ByteString.CopyFromUtf8(v.Value) });
 
-    private static Task Say(IServerStreamWriter<Progress> stream, string step, string message, int percent, bool done = false) =>
+    private static Task ReportProgress(IServerStreamWriter<Progress> stream, string step, string message, int percent, bool done = false) =>
         stream.WriteAsync(new Progress { Step = step, Message = message, Percent = percent, Done = done });
 }

@@ -14,20 +14,20 @@ namespace Pryvd.Api;
 /// <param name="names">The components to watch, or empty for all.</param>
 internal sealed class ComponentFeed(IReadOnlyCollection<string> names)
 {
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>After each scan, the feed waits this many times the scan's duration, which limits its CPU use.</summary>
-    private const int Rest = 4;
+    private const int IdleFactor = 4;
 
-    private readonly SortedDictionary<string, Component> _told = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, Component> _sent = new(StringComparer.Ordinal);
 
-    public async Task RunAsync(ClusterSession session, PatientWriter<ComponentNews> writer, ServerCallContext context)
+    public async Task RunAsync(ClusterSession session, TimeoutStreamWriter<ComponentNews> writer, ServerCallContext context)
     {
         await WatchStart.AtAsync(session, since: "", context);
         var isFirst = true;
         await foreach (var view in EventFeed.StatesAsync(session, context.CancellationToken))
         {
-            var began = Stopwatch.GetTimestamp();
+            var startedAt = Stopwatch.GetTimestamp();
             foreach (var change in Changes(view.State))
             {
                 await writer.WriteAsync(change, "");
@@ -35,27 +35,27 @@ internal sealed class ComponentFeed(IReadOnlyCollection<string> names)
 
             await (isFirst ? writer.WriteAsync(new ComponentNews { Synced = true }, "") : Task.CompletedTask);
             isFirst = false;
-            await Task.Delay(Pace + (Rest * Stopwatch.GetElapsedTime(began)), context.CancellationToken);
+            await Task.Delay(Interval + (IdleFactor * Stopwatch.GetElapsedTime(startedAt)), context.CancellationToken);
         }
     }
 
     private IEnumerable<ComponentNews> Changes(ClusterState state)
     {
-        var there = state.Running.Components;
-        foreach (var component in names.Count == 0 ? there.Values : names.Select(there.GetValueOrDefault).OfType<Model.Components.Component>())
+        var components = state.Running.Components;
+        foreach (var component in names.Count == 0 ? components.Values : names.Select(components.GetValueOrDefault).OfType<Model.Components.Component>())
         {
-            var shown = ComponentMessages.Of(state, component);
-            if (!shown.Equals(_told.GetValueOrDefault(component.Name)))
+            var shown = ComponentMessages.ToProto(state, component);
+            if (!shown.Equals(_sent.GetValueOrDefault(component.Name)))
             {
-                _told[component.Name] = shown;
+                _sent[component.Name] = shown;
                 yield return new ComponentNews { Component = shown };
             }
         }
 
-        foreach (var gone in _told.Keys.Where(name => !there.ContainsKey(name)).ToList())
+        foreach (var removed in _sent.Keys.Where(name => !components.ContainsKey(name)).ToList())
         {
-            _told.Remove(gone);
-            yield return new ComponentNews { Component = new Component { Name = gone }, Removed = true };
+            _sent.Remove(removed);
+            yield return new ComponentNews { Component = new Component { Name = removed }, Removed = true };
         }
     }
 }

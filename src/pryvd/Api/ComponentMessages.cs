@@ -18,9 +18,9 @@ internal static class ComponentMessages
     /// <summary>The state of a scheduled instance between two runs.</summary>
     public const string Scheduled = "scheduled";
 
-    private const string Former = "its node has not applied the latest assignment yet";
+    private const string OutdatedDetail = "its node has not applied the latest assignment yet";
 
-    public static Pryv.V1.Component Of(ClusterState state, Component component) => new()
+    public static Pryv.V1.Component ToProto(ClusterState state, Component component) => new()
     {
         Name = component.Name,
         Version = component.Version,
@@ -32,25 +32,25 @@ internal static class ComponentMessages
         Update = UpdateOf(state, component),
     };
 
-    public static Pryv.V1.Restarts Of(Restarts restarts) => new() { Count = restarts.Count, LastMs = restarts.LastMs, Last = restarts.Last };
+    public static Pryv.V1.Restarts ToProto(Restarts restarts) => new() { Count = restarts.Count, LastMs = restarts.LastMs, Last = restarts.Last };
 
     private static Pryv.V1.ComponentUpdate? UpdateOf(ClusterState state, Component component)
     {
-        var story = UpdateStory.Of(state, component);
-        return story == UpdateStory.None ? null : new Pryv.V1.ComponentUpdate
+        var story = UpdateProgress.From(state, component);
+        return story == UpdateProgress.None ? null : new Pryv.V1.ComponentUpdate
         {
-            State = story.Standing.Word(),
+            State = story.Phase.Word(),
             Detail = story.Detail,
             Failed = component.Update.Failed,
             Reason = component.Update.Reason,
         };
     }
 
-    public static Pryv.V1.Instance Of(ClusterState state, Assignment assignment)
+    public static Pryv.V1.Instance ToProto(ClusterState state, Assignment assignment)
     {
         var status = state.Running.StatusOf(assignment);
         var node = state.Nodes.Find(assignment.Node);
-        var (word, detail) = StateOf(state, assignment);
+        var (stateName, detail) = StateOf(state, assignment);
         var isOutdated = IsOutdated(assignment, status);
         var shown = new Pryv.V1.Instance
         {
@@ -60,75 +60,75 @@ internal static class ComponentMessages
             Generation = assignment.Generation,
             SpecVersion = assignment.SpecVersion,
             Wanted = assignment.Wanted,
-            State = word,
-            Detail = isOutdated && detail.Length == 0 ? Former : detail,
+            State = stateName,
+            Detail = isOutdated && detail.Length == 0 ? OutdatedDetail : detail,
             SinceMs = status?.SinceMs ?? 0,
             Ports = { assignment.Ports.ToDictionary() },
             Address = node?.Host ?? "",
-            Reason = WhyHere.Of(state, assignment),
+            Reason = PlacementReason.Describe(state, assignment),
             Leased = assignment.IsLeased,
             Home = (assignment.Spec is { Home: HomePolicy.Anywhere, MayRunElsewhere: false } ? HomePolicy.Wait : assignment.Spec.Home).Word(),
             Outdated = isOutdated,
             Role = assignment.Role == InstanceRole.Alone ? "" : assignment.Role.Word(),
             SavedMs = state.Backups.GetValueOrDefault(assignment.Instance.First.ToString()),
             DiskMs = assignment.HomeFrom > 0 ? node?.OldDisk?.Ms ?? 0 : 0,
-            Parts = { assignment.Spec.PartPrograms.Select(program => program.Name) },
-            NextRunMs = assignment.Spec.Schedule is { } schedule ? RunTimes.Next(schedule, state.PastMs(assignment.SeenMs)) ?? 0 : 0,
-            Note = status is not null && status.Detail == detail ? status.Note.WordOrEmpty() : "",
+            Parts = { assignment.Spec.PartProcesses.Select(program => program.Name) },
+            NextRunMs = assignment.Spec.Schedule is { } schedule ? CronSchedule.Next(schedule, state.PastMs(assignment.ScheduleCheckedMs)) ?? 0 : 0,
+            Note = status is not null && status.Detail == detail ? status.Reason.WordOrEmpty() : "",
             Runs = { assignment.Runs.Reverse().Select(run => new Pryv.V1.PastRun { StartMs = run.StartMs, EndMs = run.EndMs, Failure = run.Failure }) },
         };
-        if (assignment.Role == InstanceRole.Follower && assignment.Spec.Hooks.ContainsKey(HookNames.Position) && Planning.Succession.IsKnown(state))
+        if (assignment.Role == InstanceRole.Follower && assignment.Spec.Hooks.ContainsKey(HookNames.Position) && Planning.Succession.IsSyncTracked(state))
         {
             shown.InSync = assignment.InSync;
         }
 
         shown.Standby = StandbyOf(state, assignment, copy: null);
-        shown.Missing = Lacks.Of(state, assignment, shown);
+        shown.Missing = InstanceDrift.Describe(state, assignment, shown);
         return shown;
     }
 
     /// <summary>Returns null if the instance has no standby.</summary>
     /// <param name="copy">The standby node's last report, or null if it is unknown.</param>
-    public static Pryv.V1.Standby? StandbyOf(ClusterState state, Assignment held, StandbyCopy? copy) => held.Standby is not { } keeper ? null : new Pryv.V1.Standby
+    public static Pryv.V1.Standby? StandbyOf(ClusterState state, Assignment assignment, StandbyCopy? copy) => assignment.Standby is not { } standbyNode ? null : new Pryv.V1.Standby
     {
-        Node = state.Nodes.Find(keeper)?.Name ?? "", MomentMs = copy?.MomentMs ?? 0, HeldMs = copy?.HeldMs ?? 0, Problem = copy?.Problem ?? "", KeptVersion = copy?.Kept?.Version ?? 0, KeptMomentMs = copy?.Kept?.MomentMs ?? 0,
-        Replaced = copy is { IsWhole: true } && copy.Lineage != held.History.Lineage,
+        Node = state.Nodes.Find(standbyNode)?.Name ?? "", MomentMs = copy?.SnapshotTimeMs ?? 0, HeldMs = copy?.PausedMs ?? 0, Problem = copy?.Error ?? "", KeptVersion = copy?.PreUpdate?.Version ?? 0, KeptMomentMs = copy?.PreUpdate?.SnapshotTimeMs ?? 0,
+        Replaced = copy is { IsComplete: true } && copy.Lineage != assignment.History.Lineage,
     };
 
-    /// <summary>Returns the states of all instances of a component, matching <see cref="Of(ClusterState, Component)"/>.</summary>
+    /// <summary>Returns the states of all instances of a component, matching <see cref="ToProto(ClusterState, Component)"/>.</summary>
     public static IEnumerable<string> StatesOf(ClusterState state, Component component) =>
-        state.Running.Assignments.Of(component.Name).Select(item => StateOf(state, item).State).Concat(UnplacedOf(state, component).Select(_ => InstanceState.Pending.Word()));
+        state.Running.Assignments.ForComponent(component.Name).Select(item => StateOf(state, item).State).Concat(UnplacedOf(state, component).Select(_ => InstanceState.Pending.Word()));
 
     /// <summary>Returns the wanted instances that have no node yet.</summary>
     public static IEnumerable<InstanceId> UnplacedOf(ClusterState state, Component component) =>
-        component.Deleting || component.Stopped ? [] : Wanted(state, component).Except(state.Running.Assignments.Of(component.Name).Select(item => item.Instance));
+        component.Deleting || component.Stopped ? [] : Wanted(state, component).Except(state.Running.Assignments.ForComponent(component.Name).Select(item => item.Instance));
 
     /// <summary>Builds the message for a wanted instance that has no node yet.</summary>
     public static Pryv.V1.Instance Unplaced(InstanceId instance) => new()
     {
         Id = instance.ToString(),
         State = InstanceState.Pending.Word(),
-        Missing = Lacks.Node,
+        Missing = InstanceDrift.NoNode,
     };
 
-    public static Pryv.V1.ComponentDiff Of(SpecDiff diff) => new()
+    public static Pryv.V1.ComponentDiff ToProto(SpecDiff diff) => new()
     {
         Name = diff.Name,
         Change = diff.Change,
-        Fields = { diff.Fields.Select(Of) },
-        Words = { diff.Words.Select(Of) },
+        Fields = { diff.Fields.Select(ToProto) },
+        Words = { diff.DisplayFields.Select(ToProto) },
     };
 
-    private static Pryv.V1.FieldDiff Of(FieldChange field) => new() { Path = field.Path, Old = field.Old, New = field.New };
+    private static Pryv.V1.FieldDiff ToProto(FieldChange field) => new() { Path = field.Path, Old = field.Old, New = field.New };
 
-    public static Pryv.V1.Route Of(Route route) => new()
+    public static Pryv.V1.Route ToProto(Route route) => new()
     {
         Host = route.Host,
-        Targets = { route.Targets.Select(Of) },
-        Paths = { route.Paths.Select(path => new Pryv.V1.RoutePath { Path = path.Path, Targets = { path.Targets.Select(Of) } }) },
+        Targets = { route.Targets.Select(ToProto) },
+        Paths = { route.Paths.Select(path => new Pryv.V1.RoutePath { Path = path.Path, Targets = { path.Targets.Select(ToProto) } }) },
     };
 
-    private static Pryv.V1.RouteTarget Of(RouteTarget target) => new()
+    private static Pryv.V1.RouteTarget ToProto(RouteTarget target) => new()
     {
         Instance = target.Instance.ToString(),
         Node = target.Node,
@@ -150,29 +150,29 @@ internal static class ComponentMessages
 
         if (RunOnce.IsDone(assignment, status))
         {
-            return (Done, StatusNote.Done.Sentence());
+            return (Done, StatusReason.Done.Sentence());
         }
 
-        if (LostHome.IsHomeGone(state, assignment) && LostHome.Is(state, assignment))
+        if (LostHome.IsHomeNodeRemoved(state, assignment) && LostHome.IsLost(state, assignment))
         {
-            return (InstanceState.DataLost.Word(), LostHome.Why(state, assignment));
+            return (InstanceState.DataLost.Word(), LostHome.Explain(state, assignment));
         }
 
-        return Told(state.Nodes.Find(assignment.Node), status);
+        return ReportedState(state.Nodes.Find(assignment.Node), status);
     }
 
     private static bool IsBetweenRuns(ClusterState state, Assignment assignment) =>
         assignment is { Wanted: false, Spec.Schedule: not null } && state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false }
-        && state.Nodes.Find(assignment.Node) is { IsSilent: false, IsGone: false };
+        && state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false };
 
-    private static (string State, string Detail) Told(Node? node, InstanceStatus? status)
+    private static (string State, string Detail) ReportedState(Node? node, InstanceStatus? status)
     {
-        var said = (status?.State ?? InstanceState.Pending).Word();
+        var reported = (status?.State ?? InstanceState.Pending).Word();
         return node switch
         {
-            null or { IsGone: true } => (Unknown, $"its node was taken out of the cluster; it last reported {said}"),
-            { IsSilent: true } => (Unknown, $"node {node.Name} is {node.State.Word()}; it last reported {said}"),
-            _ => (said, status?.Detail ?? ""),
+            null or { IsRemoved: true } => (Unknown, $"its node was taken out of the cluster; it last reported {reported}"),
+            { IsUnresponsive: true } => (Unknown, $"node {node.Name} is {node.State.Word()}; it last reported {reported}"),
+            _ => (reported, status?.Detail ?? ""),
         };
     }
 
@@ -181,13 +181,13 @@ internal static class ComponentMessages
     /// only the leader knows.
     /// </summary>
     private static IEnumerable<InstanceId> Wanted(ClusterState state, Component component) => !component.Spec.OnEachNode ? component.Spec.Instances()
-        : state.Running.Assignments.Of(component.Name).Select(held => held.Instance).Concat(Planning.EachNode.Missing(state, component.Spec, view: null).Select(missing => missing.Instance));
+        : state.Running.Assignments.ForComponent(component.Name).Select(assignment => assignment.Instance).Concat(Planning.PerNodePlanner.Missing(state, component.Spec, view: null).Select(missing => missing.Instance));
 
     /// <summary>Returns the wanted instances, placed or not, and the unwanted ones that still exist.</summary>
     private static IEnumerable<Pryv.V1.Instance> InstancesOf(ClusterState state, Component component)
     {
-        var placed = state.Running.Assignments.Of(component.Name).ToDictionary(item => item.Instance);
+        var placed = state.Running.Assignments.ForComponent(component.Name).ToDictionary(item => item.Instance);
         var wanted = component.Deleting || component.Stopped ? [] : Wanted(state, component);
-        return placed.Keys.Union(wanted).Order().Select(instance => placed.TryGetValue(instance, out var item) ? Of(state, item) : Unplaced(instance));
+        return placed.Keys.Union(wanted).Order().Select(instance => placed.TryGetValue(instance, out var item) ? ToProto(state, item) : Unplaced(instance));
     }
 }

@@ -11,29 +11,29 @@ namespace Pryvd.Api;
 /// <summary>Queries and restarts the parts of instances. Only an instance's own node knows the status of its parts.</summary>
 internal sealed class ComponentParts(NodeHost host)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Resolves a name to exactly one instance or part, using the local state.</summary>
     /// <exception cref="RpcException">The name matches none, or several.</exception>
-    public static InstanceId Meant(NodeHost host, string name)
+    public static InstanceId Resolve(NodeHost host, string name)
     {
-        var meant = MeantProgram.Of(host.RequireStore().Read().State.Running, name);
-        return meant.Found ?? throw (meant.IsUnknown ? Errors.NotFound(meant.Problem) : Errors.Invalid(meant.Problem));
+        var resolved = ProcessSelection.Resolve(host.RequireStore().Read().State.Running, name);
+        return resolved.Found ?? throw (resolved.IsUnknown ? Errors.NotFound(resolved.Error) : Errors.Invalid(resolved.Error));
     }
 
     /// <summary>Adds the status of each part to the message. A part whose node does not report it is shown as unknown.</summary>
     public async Task AddAsync(ClusterState state, Pryv.V1.Component component, bool isStale, CancellationToken cancel)
     {
-        var orders = state.Running.Assignments.Of(component.Name).Where(order => order.Spec.Parts.Count > 0).ToDictionary(order => order.Instance.ToString());
-        var nodes = isStale ? [] : orders.Values.Select(order => order.Node).Distinct().Select(node => state.Nodes.Find(node)).OfType<Node>().Where(node => node is { IsSilent: false, IsGone: false });
-        var said = (await Task.WhenAll(nodes.Select(node => AskAsync(node, component.Name, cancel)))).SelectMany(reply => reply.Parts).DistinctBy(part => part.Id).ToDictionary(part => part.Id);
-        foreach (var instance in component.Instances.Where(instance => orders.ContainsKey(instance.Id)))
+        var assignments = state.Running.Assignments.ForComponent(component.Name).Where(assignment => assignment.Spec.Parts.Count > 0).ToDictionary(assignment => assignment.Instance.ToString());
+        var nodes = isStale ? [] : assignments.Values.Select(assignment => assignment.Node).Distinct().Select(node => state.Nodes.Find(node)).OfType<Node>().Where(node => node is { IsUnresponsive: false, IsRemoved: false });
+        var reported = (await Task.WhenAll(nodes.Select(node => QueryNodeAsync(node, component.Name, cancel)))).SelectMany(reply => reply.Parts).DistinctBy(part => part.Id).ToDictionary(part => part.Id);
+        foreach (var instance in component.Instances.Where(instance => assignments.ContainsKey(instance.Id)))
         {
-            var order = orders[instance.Id];
-            foreach (var (name, _) in order.Spec.PartPrograms)
+            var assignment = assignments[instance.Id];
+            foreach (var (name, _) in assignment.Spec.PartProcesses)
             {
-                var shown = said.GetValueOrDefault($"{instance.Id}/{name}") ?? new Part { Id = $"{instance.Id}/{name}", State = ComponentMessages.Unknown };
-                shown.Ports.Add(order.Spec.Ports.Where(port => port.Part == name && order.Ports.ContainsKey(port.Name)).ToDictionary(port => port.Name, port => order.Ports[port.Name]));
+                var shown = reported.GetValueOrDefault($"{instance.Id}/{name}") ?? new Part { Id = $"{instance.Id}/{name}", State = ComponentMessages.Unknown };
+                shown.Ports.Add(assignment.Spec.Ports.Where(port => port.Part == name && assignment.Ports.ContainsKey(port.Name)).ToDictionary(port => port.Name, port => assignment.Ports[port.Name]));
                 instance.PartStates.Add(shown);
             }
         }
@@ -42,7 +42,7 @@ internal sealed class ComponentParts(NodeHost host)
     public Task<RestartPartReply> RestartAsync(RestartPartRequest request, ServerCallContext context)
     {
         InstanceNode.RequireOperator(host.RequireSession());
-        var part = Meant(host, request.Part);
+        var part = Resolve(host, request.Part);
         if (part.Part.Length == 0)
         {
             throw Errors.Invalid($"{part} has no parts; 'pryvd component restart {part}' restarts it.");
@@ -50,12 +50,12 @@ internal sealed class ComponentParts(NodeHost host)
 
         request.Part = part.ToString();
         AuditLog.SetSubject(context, $"instance/{part}");
-        return InstanceNode.AskAsync(
-            host, part.Whole, "it alone can restart a part of it", () => host.Workloads.RestartPartAsync(request, context.CancellationToken),
+        return InstanceNode.ForwardAsync(
+            host, part.Parent, "it alone can restart a part of it", () => host.Workloads.RestartPartAsync(request, context.CancellationToken),
             node => node.RestartPartAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken));
     }
 
-    private async Task<ReadPartsReply> AskAsync(Node node, string component, CancellationToken cancel)
+    private async Task<ReadPartsReply> QueryNodeAsync(Node node, string component, CancellationToken cancel)
     {
         var session = host.RequireSession();
         var request = new ReadPartsRequest { Component = component };
@@ -63,9 +63,9 @@ internal sealed class ComponentParts(NodeHost host)
         {
             return node.Id.Value == session.NodeId
                 ? await host.Workloads.ReadPartsAsync(request, cancel)
-                : await session.Channels.Client(node.Id.Value, node.Address).ReadPartsAsync(request, deadline: DateTime.UtcNow + Patience, cancellationToken: cancel).ResponseAsync;
+                : await session.Channels.Client(node.Id.Value, node.Address).ReadPartsAsync(request, deadline: DateTime.UtcNow + Timeout, cancellationToken: cancel).ResponseAsync;
         }
-        catch (Exception silent) when (silent is RpcException or TimeoutException && !cancel.IsCancellationRequested)
+        catch (Exception failure) when (failure is RpcException or TimeoutException && !cancel.IsCancellationRequested)
         {
             return new ReadPartsReply();
         }

@@ -16,37 +16,37 @@ internal static class ComponentRequests
     /// message.</exception>
     private static IReadOnlyList<ComponentSpec> Specs(ClusterState state, IEnumerable<ComponentFile> files)
     {
-        var known = state.Running.Components.Values.SelectMany(component => component.Spec.Programs).Where(program => program.Artifact is not null).DistinctBy(program => program.Artifact!.Sha256)
-            .ToDictionary(program => program.Artifact!.Sha256, program => new ArtifactFacts(program.Artifact!.Sha256, program.Artifact.Size, program.Image?.Id ?? ""), StringComparer.Ordinal);
-        var (specs, faults) = SpecFiles.Read([.. files.Select(file => Of(file) with { Known = known })]);
+        var known = state.Running.Components.Values.SelectMany(component => component.Spec.ProcessSpecs).Where(program => program.Artifact is not null).DistinctBy(program => program.Artifact!.Sha256)
+            .ToDictionary(program => program.Artifact!.Sha256, program => new ArtifactInfo(program.Artifact!.Sha256, program.Artifact.Size, program.Image?.Id ?? ""), StringComparer.Ordinal);
+        var (specs, faults) = SpecFiles.Read([.. files.Select(file => ToSpecFile(file) with { ClusterArtifacts = known })]);
         return faults.Count == 0 ? specs : throw Errors.Invalid(string.Join('\n', faults));
     }
 
     /// <summary>Returns the specs from the files, or the spec of a previous version if one is requested.</summary>
     /// <exception cref="Grpc.Core.RpcException">The files are invalid, or that version is no longer retained.</exception>
-    public static IReadOnlyList<ComponentSpec> Specs(ClusterState state, IEnumerable<ComponentFile> files, FormerVersion? former)
+    public static IReadOnlyList<ComponentSpec> Specs(ClusterState state, IEnumerable<ComponentFile> files, FormerVersion? previous)
     {
-        if (former is null)
+        if (previous is null)
         {
             return Specs(state, files);
         }
 
-        var name = Name(former.Component);
-        return state.Running.Versions.Find(name, former.Version) is { } kept
-            ? [kept.Spec]
-            : throw Errors.NotFound($"Version {former.Version} of {name} is not kept; 'pryvd component history {name}' shows those that are.");
+        var name = Name(previous.Component);
+        return state.Running.Versions.Find(name, previous.Version) is { } retained
+            ? [retained.Spec]
+            : throw Errors.NotFound($"Version {previous.Version} of {name} is not kept; 'pryvd component history {name}' shows those that are.");
     }
 
     /// <summary>Returns the diff of each spec against the cluster's current one, in the same order.</summary>
     public static IReadOnlyList<SpecDiff> Diffs(ClusterState state, IEnumerable<ComponentSpec> specs) =>
-        [.. specs.Select(spec => SpecDiff.Of(state.Running.Components.GetValueOrDefault(spec.Name), spec))];
+        [.. specs.Select(spec => SpecDiff.Create(state.Running.Components.GetValueOrDefault(spec.Name), spec))];
 
     public static PutComponent Put(ClusterState state, ApplyComponentsRequest request, IReadOnlyList<ComponentSpec> specs)
     {
         var command = new PutComponent { Writes = { specs.Select(spec => new ComponentWrite { Name = spec.Name, SpecJson = SpecJson.Write(spec), Returns = request.Former is not null }) } };
-        if (request.Former is { WithData: true } former)
+        if (request.Former is { WithData: true } previous)
         {
-            command.Writes[0].DataOfVersion = former.Version;
+            command.Writes[0].DataOfVersion = previous.Version;
         }
 
         if (request.HasIfVersion)
@@ -60,14 +60,14 @@ internal static class ComponentRequests
         }
         else if (request.SeenVersions.Count == specs.Count)
         {
-            Require(state, command, request.SeenVersions);
+            AddVersionChecks(state, command, request.SeenVersions);
         }
 
         return command;
     }
 
     /// <summary>An unchanged spec gets no version check, because it cannot conflict with another change.</summary>
-    private static void Require(ClusterState state, PutComponent command, IReadOnlyList<long> versions)
+    private static void AddVersionChecks(ClusterState state, PutComponent command, IReadOnlyList<long> versions)
     {
         for (var i = 0; i < versions.Count; i++)
         {
@@ -123,9 +123,9 @@ internal static class ComponentRequests
         }
 
         IReadOnlyList<ComponentSpec> parts = [.. component.Spec.Parts.Select(other => other.Name == part ? other with { Count = count } : other)];
-        var own = Resources.Of(component.Spec.Parts) == component.Spec.Resources;
-        var spec = part.Length == 0 ? component.Spec with { Count = count } : component.Spec with { Parts = parts, Resources = own ? Resources.Of(parts) : component.Spec.Resources };
-        return SpecRules.Problems(spec) is [var problem, ..] ? throw Errors.Invalid($"{component.Name}{(part.Length > 0 ? $"/{part}" : "")} cannot have {count} {(part.Length > 0 ? "programs" : "instances")}: {problem.Message}.") : spec;
+        var own = Resources.Sum(component.Spec.Parts) == component.Spec.Resources;
+        var spec = part.Length == 0 ? component.Spec with { Count = count } : component.Spec with { Parts = parts, Resources = own ? Resources.Sum(parts) : component.Spec.Resources };
+        return SpecRules.Validate(spec) is [var error, ..] ? throw Errors.Invalid($"{component.Name}{(part.Length > 0 ? $"/{part}" : "")} cannot have {count} {(part.Length > 0 ? "programs" : "instances")}: {error.Message}.") : spec;
     }
 
     /// <summary>Parses the target of a scale request: a component, or a part such as wiki/worker.</summary>
@@ -134,7 +134,7 @@ internal static class ComponentRequests
     public static DeleteComponent Delete(DeleteComponentRequest request)
     {
         var command = new DeleteComponent { Name = Name(request.Name), Data = request.Data };
-        if (request.Data.Length > 0 && (!ComponentWords.TryParse<LeftData>(request.Data, out var data) || data == LeftData.Stays))
+        if (request.Data.Length > 0 && (!ComponentEnumNames.TryParse<DataRetention>(request.Data, out var data) || data == DataRetention.Stays))
         {
             throw Errors.Invalid($"'{Clip.To(request.Data, 32)}' is not a valid value for data; use expires or purged, or leave it empty to keep the data.");
         }
@@ -162,10 +162,10 @@ internal static class ComponentRequests
         throw Errors.Invalid($"'{Clip.To(name, 64)}' is not a valid component name; a name has letters, digits and ._-, and starts with a letter or digit.");
     }
 
-    private static SpecFile Of(ComponentFile file) => new(
+    private static SpecFile ToSpecFile(ComponentFile file) => new(
         Clip.To(file.Name, 256),
         file.Yaml,
-        file.Artifacts.ToDictionary(item => item.Key, item => new ArtifactFacts(item.Value.Sha256, item.Value.Size, item.Value.ImageId, item.Value.StopSignal), StringComparer.Ordinal))
+        file.Artifacts.ToDictionary(item => item.Key, item => new ArtifactInfo(item.Value.Sha256, item.Value.Size, item.Value.ImageId, item.Value.StopSignal), StringComparer.Ordinal))
     {
         Templates = file.Templates,
     };

@@ -14,15 +14,15 @@ namespace Pryvd.Api;
 /// <summary>
 /// Applies, changes, deletes, lists and watches components. Requests for plans and explanations are forwarded to the leader.
 /// </summary>
-internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes, Watches watches, FormerArtifacts artifacts, AuditLog audit) : Pryv.V1.Components.ComponentsBase
+internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes, Watches watches, RollbackArtifacts artifacts, AuditLog audit) : Pryv.V1.Components.ComponentsBase
 {
     private const string ApplyMethod = "/pryv.v1.Components/ApplyComponents";
     private const string ChangeMethod = "/pryv.v1.Components/ChangeComponent";
     private const string ScaleMethod = "/pryv.v1.Components/ScaleComponent";
     private const string DeleteMethod = "/pryv.v1.Components/DeleteComponent";
-    private const int DefaultPage = 100;
-    private const int MaxPage = 1_000;
-    private readonly DataDecisions _decisions = new(host, new Rehoming(host, leader));
+    private const int DefaultPageSize = 100;
+    private const int MaxPageSize = 1_000;
+    private readonly DataDecisions _decisions = new(host, new InstanceReassigner(host, leader));
     private readonly ComponentParts _parts = new(host);
     private readonly RestartCounts _restarts = new(host, leader);
 
@@ -42,16 +42,16 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
 
     public override Task<PlanComponentsReply> PlanComponents(PlanComponentsRequest request, ServerCallContext context)
     {
-        Wished(request.Files, request.Former);
-        return leader.CallAsync<PlanComponentsReply>(request, context, Caller.Of(context, host.RequireSession().NodeName));
+        RequestedSpecs(request.Files, request.Former);
+        return leader.CallAsync<PlanComponentsReply>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
     }
 
     public override async Task<ApplyComponentsReply> ApplyComponents(ApplyComponentsRequest request, ServerCallContext context)
     {
-        var specs = Wished(request.Files, request.Former);
-        if (request.Former is { } former)
+        var specs = RequestedSpecs(request.Files, request.Former);
+        if (request.Former is { } previous)
         {
-            await artifacts.RequireAsync(specs[0], former.Version, context.CancellationToken);
+            await artifacts.RequireAsync(specs[0], previous.Version, context.CancellationToken);
         }
 
         return await writes.SendAsync<ApplyComponentsReply>(request, string.Join(", ", specs.Select(spec => "component/" + spec.Name)), context);
@@ -59,12 +59,12 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
 
     public override async Task<ListComponentsReply> ListComponents(ListComponentsRequest request, ServerCallContext context)
     {
-        var limit = ReplySize.Limit(request.PageSize, DefaultPage, MaxPage, "page_size");
-        var (view, info) = await reads.BeginAsync(request.Mode, context);
+        var limit = ReplySize.Limit(request.PageSize, DefaultPageSize, MaxPageSize, "page_size");
+        var (view, info) = await reads.GetViewAsync(request.Mode, context);
         var rest = view.State.Running.Components.Values.SkipWhile(item => string.CompareOrdinal(item.Name, request.PageToken) <= 0 && request.PageToken.Length > 0);
         var page = rest.Take(limit + 1).ToList();
         var restarts = await _restarts.ReadAsync(info, context);
-        var shown = ReplySize.Fitting(page.Take(limit).Select(item => RestartCounts.Add(ComponentMessages.Of(view.State, item), restarts)), item => item.CalculateSize());
+        var shown = ReplySize.TakeFitting(page.Take(limit).Select(item => RestartCounts.Add(ComponentMessages.ToProto(view.State, item), restarts)), item => item.CalculateSize());
         var isLast = shown.Count == page.Count;
         return new ListComponentsReply { Components = { shown }, Info = info, NextPageToken = isLast ? "" : shown[^1].Name, Deleted = { isLast ? VersionMessages.Deleted(view.State) : [] } };
     }
@@ -72,14 +72,14 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     public override async Task<GetComponentReply> GetComponent(GetComponentRequest request, ServerCallContext context)
     {
         var name = ComponentRequests.Name(request.Name);
-        var (view, info) = await reads.BeginAsync(request.Mode, context);
-        var component = view.State.Running.Components.GetValueOrDefault(name) ?? throw Unknown(name);
+        var (view, info) = await reads.GetViewAsync(request.Mode, context);
+        var component = view.State.Running.Components.GetValueOrDefault(name) ?? throw NotFound(name);
         var restarts = await _restarts.ReadAsync(info, context);
-        var shown = RestartCounts.Add(ComponentMessages.Of(view.State, component), restarts);
+        var shown = RestartCounts.Add(ComponentMessages.ToProto(view.State, component), restarts);
         await (request.Parts ? _parts.AddAsync(view.State, shown, info.Stale, context.CancellationToken) : Task.CompletedTask);
         return new GetComponentReply
         {
-            Component = shown, Info = info, File = request.WithFile ? SpecText.Of(component.Spec) : "", AfterDelete = VersionMessages.AfterDelete(view.State, new DeleteComponent { Name = name }),
+            Component = shown, Info = info, File = request.WithFile ? SpecYaml.Format(component.Spec) : "", AfterDelete = VersionMessages.AfterDelete(view.State, new DeleteComponent { Name = name }),
         };
     }
 
@@ -88,22 +88,22 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     public override Task<RestartPartReply> RestartPart(RestartPartRequest request, ServerCallContext context) => _parts.RestartAsync(request, context);
 
     public override Task<GetRestartsReply> GetRestarts(GetRestartsRequest request, ServerCallContext context) =>
-        leader.CallAsync<GetRestartsReply>(request, context, Caller.Of(context, host.RequireSession().NodeName));
+        leader.CallAsync<GetRestartsReply>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
 
     public override Task<GetComponentReply> GetReplicas(GetComponentRequest request, ServerCallContext context)
     {
         ComponentRequests.Name(request.Name);
-        return leader.CallAsync<GetComponentReply>(request, context, Caller.Of(context, host.RequireSession().NodeName));
+        return leader.CallAsync<GetComponentReply>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
     }
 
     public override Task<PlanInstanceMovesReply> PlanInstanceMoves(PlanInstanceMovesRequest request, ServerCallContext context) =>
-        leader.CallAsync<PlanInstanceMovesReply>(request, context, Caller.Of(context, host.RequireSession().NodeName));
+        leader.CallAsync<PlanInstanceMovesReply>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
 
     public override async Task<GetComponentHistoryReply> GetComponentHistory(GetComponentHistoryRequest request, ServerCallContext context)
     {
         var name = ComponentRequests.Name(request.Name);
-        var (view, info) = await reads.BeginAsync(request.Mode, context);
-        return VersionMessages.Of(view.State, name, info) ?? throw Unknown(name);
+        var (view, info) = await reads.GetViewAsync(request.Mode, context);
+        return VersionMessages.ToProto(view.State, name, info) ?? throw NotFound(name);
     }
 
     public override async Task<WriteReply> ChangeComponent(ChangeComponentRequest request, ServerCallContext context)
@@ -111,8 +111,8 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
         var command = ComponentRequests.Change(request);
         if (command.RestartAll || command.RestartInTurn || command.Restart.Count > 0)
         {
-            var (view, _) = await reads.BeginAsync(new ReadMode(), context);
-            if (StartObstacles.Of(view.State, command.Name, command.Restart) is { } obstacle)
+            var (view, _) = await reads.GetViewAsync(new ReadMode(), context);
+            if (StartObstacles.Find(view.State, command.Name, command.Restart) is { } obstacle)
             {
                 throw Errors.Conflict(obstacle);
             }
@@ -138,20 +138,20 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
 
     public override Task<ExplainInstanceReply> ExplainInstance(ExplainInstanceRequest request, ServerCallContext context)
     {
-        var instance = Requested.Instance(request.Instance);
+        var instance = RequestParser.ParseInstance(request.Instance);
         return request.Mode is { Stale: true } mode
-            ? ExplainFromHereAsync(mode, instance, context)
-            : leader.CallAsync<ExplainInstanceReply>(request, context, Caller.Of(context, host.RequireSession().NodeName));
+            ? ExplainLocallyAsync(mode, instance, context)
+            : leader.CallAsync<ExplainInstanceReply>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
     }
 
     /// <summary>
     /// Explains the instance from the replicated state only. Planning needs the node reports, which only the leader has.
     /// </summary>
-    private async Task<ExplainInstanceReply> ExplainFromHereAsync(ReadMode mode, InstanceId instance, ServerCallContext context)
+    private async Task<ExplainInstanceReply> ExplainLocallyAsync(ReadMode mode, InstanceId instance, ServerCallContext context)
     {
-        var (view, info) = await reads.BeginAsync(mode, context);
-        var component = view.State.Running.Components.GetValueOrDefault(instance.Component) ?? throw Unknown(instance.Component);
-        var shown = ComponentMessages.Of(view.State, component).Instances.FirstOrDefault(item => item.Id == instance.ToString())
+        var (view, info) = await reads.GetViewAsync(mode, context);
+        var component = view.State.Running.Components.GetValueOrDefault(instance.Component) ?? throw NotFound(instance.Component);
+        var shown = ComponentMessages.ToProto(view.State, component).Instances.FirstOrDefault(item => item.Id == instance.ToString())
             ?? throw Errors.NotFound($"Instance {instance} does not exist and is not configured; 'pryvd component list' shows the existing instances.");
         return new ExplainInstanceReply { Instance = shown, Next = { "only the leader knows the next steps; run the command again without --stale" }, Info = info };
     }
@@ -160,14 +160,14 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
 
     public override async Task<RenderInstanceReply> RenderInstance(RenderInstanceRequest request, ServerCallContext context)
     {
-        var instance = ComponentParts.Meant(host, request.Instance);
+        var instance = ComponentParts.Resolve(host, request.Instance);
         request.Instance = instance.ToString();
-        var reply = await InstanceNode.AskAsync(
-            host, instance.Whole, "only that node knows its files", () => host.Workloads.RenderAsync(request, context.CancellationToken),
+        var reply = await InstanceNode.ForwardAsync(
+            host, instance.Parent, "only that node knows its files", () => host.Workloads.RenderAsync(request, context.CancellationToken),
             node => node.RenderInstanceAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken));
         foreach (var name in reply.Revealed)
         {
-            audit.Revealed(Caller.Of(context, host.RequireSession().NodeName), Model.VarName.TryParse(name, out var known) ? known : default);
+            audit.Revealed(Caller.Identify(context, host.RequireSession().NodeName), Model.VarName.TryParse(name, out var known) ? known : default);
         }
 
         return reply;
@@ -183,13 +183,13 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     /// Returns the specs that a request asks for. Previous versions and already uploaded content are looked up in this node's
     /// local state.
     /// </summary>
-    private IReadOnlyList<ComponentSpec> Wished(IEnumerable<ComponentFile> files, FormerVersion? former) =>
-        ComponentRequests.Specs(host.RequireStore().Read().State, files, former);
+    private IReadOnlyList<ComponentSpec> RequestedSpecs(IEnumerable<ComponentFile> files, FormerVersion? previous) =>
+        ComponentRequests.Specs(host.RequireStore().Read().State, files, previous);
 
     private Task<ApplyComponentsReply> ApplyAsync(ApplyComponentsRequest request, Model.Actor actor, CancellationToken cancel)
     {
-        var specs = Wished(request.Files, request.Former);
-        var cause = request.Former is { } former ? $"component rollback to version {former.Version}" : "component apply";
+        var specs = RequestedSpecs(request.Files, request.Former);
+        var cause = request.Former is { } previous ? $"component rollback to version {previous.Version}" : "component apply";
         var envelope = RequestIds.Envelope(request.RequestId, actor, cause);
         envelope.PutComponent = ComponentRequests.Put(host.RequireStore().Read().State, request, specs);
         return PutAsync(envelope, specs, cancel);
@@ -198,7 +198,7 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     private Task<ApplyComponentsReply> ScaleAsync(ScaleComponentRequest request, Model.Actor actor, CancellationToken cancel)
     {
         var (name, part) = ComponentRequests.Scaled(request.Name);
-        var component = host.RequireStore().Read().State.Running.Components.GetValueOrDefault(name) ?? throw Unknown(name);
+        var component = host.RequireStore().Read().State.Running.Components.GetValueOrDefault(name) ?? throw NotFound(name);
         var spec = ComponentRequests.Scaled(component, part, request.Count);
         var envelope = RequestIds.Envelope(request.RequestId, actor, "component scale");
         envelope.PutComponent = new PutComponent { Writes = { new ComponentWrite { Name = spec.Name, SpecJson = SpecJson.Write(spec), IfVersion = component.Version } } };
@@ -209,8 +209,8 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     {
         var before = host.RequireStore().Read();
         var reply = await writes.CommitAsync(envelope, cancel);
-        var diffs = AppliedDiffs.Of(before, new LogIndex(reply.Index), host.RequireStore().Read(), specs);
-        return new ApplyComponentsReply { Index = reply.Index, Components = { diffs.Select(ComponentMessages.Of) }, Versions = { reply.Versions } };
+        var diffs = AppliedDiffs.Compute(before, new LogIndex(reply.Index), host.RequireStore().Read(), specs);
+        return new ApplyComponentsReply { Index = reply.Index, Components = { diffs.Select(ComponentMessages.ToProto) }, Versions = { reply.Versions } };
     }
 
     /// <summary>
@@ -219,7 +219,7 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     private DeleteComponent Delete(DeleteComponentRequest request)
     {
         var command = ComponentRequests.Delete(request);
-        if (command.Data == LeftData.Expires.Word() && CommandVersions.Behind(host.RequireStore().Read().State, CommandVersions.Fourth) is not null)
+        if (command.Data == DataRetention.Expires.Word() && CommandVersions.FindNodeBehind(host.RequireStore().Read().State, CommandVersions.Fourth) is not null)
         {
             command.Data = "";
         }
@@ -227,6 +227,6 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
         return command;
     }
 
-    private static RpcException Unknown(string name) =>
+    private static RpcException NotFound(string name) =>
         Errors.NotFound($"There is no component '{name}'; 'pryvd component list' shows those that exist.");
 }

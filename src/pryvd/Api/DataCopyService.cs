@@ -19,16 +19,16 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
     private const string RestoreMethod = "/pryv.v1.DataCopies/RestoreCopy";
     private const string RestoreCause = "data restore";
 
-    private readonly Rehoming _rehoming = new(host, leader);
+    private readonly InstanceReassigner _rehoming = new(host, leader);
 
     public void Register() =>
         writes.Register<RestoreCopyRequest>(RestoreMethod, RestoreCause, request => request.RequestId, (request, envelope) =>
         {
             var state = host.RequireSession().Store.Read().State;
-            var target = RestoreTarget(state, Requested.Instance(request.Instance));
+            var target = RestoreTarget(state, RequestParser.ParseInstance(request.Instance));
             var source = new CopySource(new NodeId(request.NodeId), request.Id);
-            var job = RestoreJob.Of(Yielding.Others(state, target).Prepend(target.Instance), source.ToString(), isTest: false);
-            envelope.PutJob = JobRecords.Of(new JobChange(job, []));
+            var job = RestoreJob.Create(AutomaticSwitchovers.OtherReplicas(state, target).Prepend(target.Instance), source.ToString(), isTest: false);
+            envelope.PutJob = JobRecords.ToProto(new JobChange(job, []));
             envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
         });
 
@@ -90,7 +90,7 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
             throw Errors.Conflict($"Copy {copy.Id} cannot be restored: it is incomplete, or has no marker of this instance.");
         }
 
-        if (state.Nodes.Living.FirstOrDefault(node => node.CommandVersion < CommandVersions.Fifth) is { } old)
+        if (state.Nodes.Active.FirstOrDefault(node => node.CommandVersion < CommandVersions.Fifth) is { } old)
         {
             throw Errors.Conflict($"Restoring a copy needs pryvd 0.5 on all nodes. Upgrade node {old.Name} first.");
         }
@@ -105,7 +105,7 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
 
     private static BackupPolicyInfo? BackupPolicy(ClusterState state)
     {
-        var settings = BackupSettings.Of(state.Vars);
+        var settings = BackupSettings.From(state.Vars);
         if (settings.To.Length == 0 || state.Cluster is null)
         {
             return null;
@@ -114,7 +114,7 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
         var subjects = BackupSubjects.Create(BackupJob.Scheduled(state), BackupJob.Unscheduled(state));
         return new BackupPolicyInfo
         {
-            Cluster = Places.NameOf(state.Cluster),
+            Cluster = BackupLocations.NameOf(state.Cluster),
             Keep = settings.Keep,
             Schedule = settings.Schedule,
             Scheduled = { subjects.Scheduled },
@@ -139,7 +139,7 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
     /// <summary>The assignment that takes the writes of the instance.</summary>
     private static Assignment RestoreTarget(ClusterState state, InstanceId instance)
     {
-        var target = BackupJob.HeldBy(state, instance)
+        var target = BackupJob.SourceAssignment(state, instance)
             ?? throw Errors.NotFound($"There is no instance {instance}. Apply or scale its component first.");
         return target.Spec.KeepsData ? target : throw Errors.Invalid($"{instance} keeps no data: its component has 'home: anywhere'.");
     }
@@ -152,8 +152,8 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
             return false;
         }
 
-        var isLost = state.Nodes.Find(assignment.Node) is not { IsGone: false, State: not NodeState.Dead }
-            || LostHome.Is(state, assignment);
+        var isLost = state.Nodes.Find(assignment.Node) is not { IsRemoved: false, State: not NodeState.Dead }
+            || LostHome.IsLost(state, assignment);
         return isLost && assignment.Standby == copy.Node;
     }
 }

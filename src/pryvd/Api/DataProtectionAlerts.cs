@@ -23,8 +23,8 @@ internal static class DataProtectionAlerts
 
     private static IEnumerable<Notice> UnreachableRepository(ClusterState state)
     {
-        var repository = BackupSettings.Of(state.Vars).To;
-        if (BackupSettings.NodeOf(repository) is { } name && state.Nodes.FindLiving(name) is null or { State: NodeState.Dead })
+        var repository = BackupSettings.From(state.Vars).To;
+        if (BackupSettings.NodeOf(repository) is { } name && state.Nodes.FindActive(name) is null or { State: NodeState.Dead })
         {
             var text = $"Backups cannot be made or restored: they are stored on {name}, which is dead or was removed. "
                 + "Start that node, or choose another repository with 'pryvd backup setup'.";

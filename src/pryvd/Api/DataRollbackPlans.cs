@@ -16,18 +16,18 @@ internal static class DataRollbackPlans
 
     /// <summary>Whether the request is a rollback with data that all nodes support.</summary>
     public static bool ReturnsData(ClusterState state, FormerVersion? former) =>
-        former is { WithData: true } && CommandVersions.Behind(state, CommandVersions.Fifth) is null;
+        former is { WithData: true } && CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is null;
 
     /// <summary>The cost of an update; null if it changes no program that has data.</summary>
     public static string? UpdateNote(ClusterState state, ComponentSpec spec)
     {
-        if (!spec.Updating.BringsDataBack || state.Running.Components.GetValueOrDefault(spec.Name) is not { } old
-            || RunPart.Of(old.Spec, withFiles: true) == RunPart.Of(spec, withFiles: true))
+        if (!spec.EffectiveUpdatePolicy.RollsBackData || state.Running.Components.GetValueOrDefault(spec.Name) is not { } old
+            || RuntimeSpec.Fingerprint(old.Spec, withFiles: true) == RuntimeSpec.Fingerprint(spec, withFiles: true))
         {
             return null;
         }
 
-        if (CommandVersions.Behind(state, CommandVersions.Fifth) is { } node)
+        if (CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is { } node)
         {
             return $"Node {node.Name} is older than 0.5, so the data of {spec.Name} is copied when the update starts. "
                 + "If the new version fails, all writes since then are lost, including those to the present version.";
@@ -43,11 +43,11 @@ internal static class DataRollbackPlans
     public static IEnumerable<string> RollbackNotes(PlanInput input, FormerVersion former)
     {
         var target = input.Running.Versions.Find(former.Component, former.Version)!;
-        var affected = input.Running.Assignments.Of(target.Component)
+        var affected = input.Running.Assignments.ForComponent(target.Component)
             .Where(item => item.HomeMade && target.Spec.Has(item.Instance))
             .Where(item => DataRollbacks.IsNewerThan(input.State, target, DataRollbacks.DataVersionOf(item), item.Rollback.Copy))
             .ToList();
-        var hasLeftHomes = input.Running.LeftHomes.Values.Any(home => home.Instance.Component == target.Component
+        var hasLeftHomes = input.Running.OrphanedHomes.Values.Any(home => home.Instance.Component == target.Component
             && DataRollbacks.IsNewerThan(input.State, target, home.Rollback.DataVersion, home.Rollback.Copy));
         if (affected.Count == 0 && !hasLeftHomes)
         {
@@ -65,7 +65,7 @@ internal static class DataRollbackPlans
         var isUnusable = assignment.Rollback.Copy is { } recorded
             && (DataRollbacks.IsTooNew(input.State, target, recorded)
                 || !CopyPolicy.NeedsPreUpdateCopy(input.State, assignment.Instance, recorded.Node, input.TimeMs));
-        if (isUnusable || DataReturns.CopyOf(input.State, marked, input.StandbyOf(assignment)) is not { } copy)
+        if (isUnusable || DataRollbackScheduler.CopyOf(input.State, marked, input.StandbyOf(assignment)) is not { } copy)
         {
             throw Errors.Conflict(
                 $"No copy of the data that {assignment.Instance} had in version {target.Version} is kept. Nothing was changed. "
@@ -73,6 +73,6 @@ internal static class DataRollbackPlans
         }
 
         return $"{assignment.Instance} gets its data of {ClusterTimeText.Format(copy.MomentMs)} back. "
-            + $"The writes of the last {Age.Of(Math.Max(0, input.TimeMs - copy.MomentMs))} are set aside for a day.";
+            + $"The writes of the last {Age.Format(Math.Max(0, input.TimeMs - copy.MomentMs))} are set aside for a day.";
     }
 }

@@ -22,11 +22,11 @@ internal static class EventFeed
     {
         await foreach (var newer in StatesAsync(session, cancel))
         {
-            for (var (view, isWhole) = (newer, false); !isWhole; view = session.Store.Read())
+            for (var (view, isCaughtUp) = (newer, false); !isCaughtUp; view = session.Store.Read())
             {
                 var page = view.EventsAfter(position, subjectPrefix, PageSize);
-                RefuseGap(view, position);
-                (position, isWhole) = (page.Next, page.Events.Count < PageSize);
+                ThrowIfEventsLost(view, position);
+                (position, isCaughtUp) = (page.Next, page.Events.Count < PageSize);
                 if (page.Events.Count > 0)
                 {
                     yield return (view, page.Events);
@@ -47,7 +47,7 @@ internal static class EventFeed
             {
                 var view = session.Store.Read();
                 yield return view;
-                await MoreAsync(session, view.Position.Index + 1, done.Token);
+                await WaitForIndexAsync(session, view.Position.Index + 1, done.Token);
             }
         }
         finally
@@ -63,7 +63,7 @@ internal static class EventFeed
     /// <summary>
     /// Throws if events after the position are no longer retained, because the reader would miss them without noticing.
     /// </summary>
-    public static void RefuseGap(ReadView view, EventPosition position)
+    public static void ThrowIfEventsLost(ReadView view, EventPosition position)
     {
         if (view.HasLostAfter(position))
         {
@@ -75,7 +75,7 @@ internal static class EventFeed
     }
 
     /// <summary>Waits until this node has applied the index. Throws if the session ends first.</summary>
-    public static async Task MoreAsync(ClusterSession session, LogIndex index, CancellationToken cancel)
+    public static async Task WaitForIndexAsync(ClusterSession session, LogIndex index, CancellationToken cancel)
     {
         var more = session.Store.WaitAppliedAsync(index, cancel);
         var first = await Task.WhenAny(more, session.Ended);

@@ -15,27 +15,27 @@ internal sealed class EventService(Reads reads, Watches watches) : Events.Events
     {
         var limit = ReplySize.Limit(request.Limit, DefaultLimit, MaxLimit, "limit");
         var since = request.Since.Length > 0 ? EventFeed.Parse(request.Since) : (EventPosition?)null;
-        var (view, info) = await reads.BeginAsync(request.Mode, context);
+        var (view, info) = await reads.GetViewAsync(request.Mode, context);
         var reply = new ListEventsReply { Info = info };
         if (since is { } position)
         {
             var page = view.EventsAfter(position, request.Subject, limit);
-            EventFeed.RefuseGap(view, position);
-            reply.Events.AddRange(ReplySize.Fitting(page.Events.Select(Message), item => item.CalculateSize()));
+            EventFeed.ThrowIfEventsLost(view, position);
+            reply.Events.AddRange(ReplySize.TakeFitting(page.Events.Select(ToProto), item => item.CalculateSize()));
         }
         else
         {
-            var newest = view.NewestEvents(request.Subject, limit).Events.Reverse().Select(Message);
-            reply.Events.AddRange(Enumerable.Reverse(ReplySize.Fitting(newest, item => item.CalculateSize())));
+            var newest = view.NewestEvents(request.Subject, limit).Events.Reverse().Select(ToProto);
+            reply.Events.AddRange(Enumerable.Reverse(ReplySize.TakeFitting(newest, item => item.CalculateSize())));
         }
 
         return reply;
     }
 
     public override Task WatchEvents(WatchEventsRequest request, IServerStreamWriter<Pryv.V1.Event> responseStream, ServerCallContext context) =>
-        watches.RunAsync(context, responseStream, request.Since, _ => new Each(request.Subject));
+        watches.RunAsync(context, responseStream, request.Since, _ => new AllEventsFeed(request.Subject));
 
-    private static Pryv.V1.Event Message(Model.Event item) => new()
+    private static Pryv.V1.Event ToProto(Model.Event item) => new()
     {
         Position = item.Position.ToString(),
         Index = item.Position.Index.Value,
@@ -43,18 +43,18 @@ internal sealed class EventService(Reads reads, Watches watches) : Events.Events
         Actor = item.Actor.ToString(),
         Kind = item.Kind,
         Subject = item.Subject,
-        Old = VarMessages.Shown(KeyOf(item), item.Old),
-        New = VarMessages.Shown(KeyOf(item), item.New),
+        Old = VarMessages.MaskPassword(KeyOf(item), item.Old),
+        New = VarMessages.MaskPassword(KeyOf(item), item.New),
         Cause = item.Cause,
     };
 
     /// <summary>Returns the last segment of the event's subject. For a variable, this is its key.</summary>
     private static string KeyOf(Model.Event item) => item.Subject[(item.Subject.LastIndexOf('/') + 1)..];
 
-    private sealed class Each(string subject) : Feed<Pryv.V1.Event>(subject)
+    private sealed class AllEventsFeed(string subject) : Feed<Pryv.V1.Event>(subject)
     {
         protected override string PositionOf(Pryv.V1.Event message) => message.Position;
 
-        protected override IEnumerable<Pryv.V1.Event> Changes(ReadView view, IReadOnlyList<Model.Event> events) => events.Select(Message);
+        protected override IEnumerable<Pryv.V1.Event> Changes(ReadView view, IReadOnlyList<Model.Event> events) => events.Select(ToProto);
     }
 }

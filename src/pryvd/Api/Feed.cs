@@ -15,10 +15,10 @@ internal abstract class Feed<T>(string subject)
     where T : class
 {
     /// <param name="since">The position to resume after, or empty to start a new watch.</param>
-    public async Task RunAsync(ClusterSession session, string since, PatientWriter<T> writer, ServerCallContext context)
+    public async Task RunAsync(ClusterSession session, string since, TimeoutStreamWriter<T> writer, ServerCallContext context)
     {
         var start = await WatchStart.AtAsync(session, since, context);
-        foreach (var item in start.IsFromNow ? Now(start.View) : [])
+        foreach (var item in start.IsFromNow ? InitialItems(start.View) : [])
         {
             await writer.WriteAsync(item, PositionOf(item));
         }
@@ -35,7 +35,7 @@ internal abstract class Feed<T>(string subject)
     /// <summary>
     /// Returns the current records. Only the last one may carry a position, because a reader cannot resume in the middle of them.
     /// </summary>
-    protected virtual IEnumerable<T> Now(ReadView view) => [];
+    protected virtual IEnumerable<T> InitialItems(ReadView view) => [];
 
     /// <param name="view">A state that includes all effects of the events.</param>
     protected abstract IEnumerable<T> Changes(ReadView view, IReadOnlyList<Event> events);

@@ -13,15 +13,15 @@ internal sealed class InstanceFeed(string component) : Feed<InstanceChange>(comp
 
     protected override string PositionOf(InstanceChange message) => "";
 
-    protected override IEnumerable<InstanceChange> Now(ReadView view) =>
-        (component.Length == 0 ? view.State.Running.Assignments.All : view.State.Running.Assignments.Of(component))
-        .Select(item => new InstanceChange { Instance = ComponentMessages.Of(view.State, item) }).Append(new InstanceChange { Synced = true });
+    protected override IEnumerable<InstanceChange> InitialItems(ReadView view) =>
+        (component.Length == 0 ? view.State.Running.Assignments.All : view.State.Running.Assignments.ForComponent(component))
+        .Select(item => new InstanceChange { Instance = ComponentMessages.ToProto(view.State, item) }).Append(new InstanceChange { Synced = true });
 
     protected override IEnumerable<InstanceChange> Changes(ReadView view, IReadOnlyList<Model.Event> events) =>
         events.Select(item => item.Subject).Distinct(StringComparer.Ordinal).Select(subject => Change(view.State, subject[SubjectPrefix.Length..]));
 
     private static InstanceChange Change(ClusterState state, string text) =>
         InstanceId.TryParse(text, out var id) && state.Running.Assignments.Find(id) is { } item
-            ? new InstanceChange { Instance = ComponentMessages.Of(state, item) }
+            ? new InstanceChange { Instance = ComponentMessages.ToProto(state, item) }
             : new InstanceChange { Instance = new Instance { Id = text }, Removed = true };
 }

@@ -20,39 +20,39 @@ internal static class InstanceNode
     {
         if (session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { } own && !own.MayOperate())
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, own.OnlyLooks()));
+            throw new RpcException(new Status(StatusCode.PermissionDenied, own.ReadOnlyMessage()));
         }
     }
 
     /// <param name="why">Why no other node can answer; used in error messages.</param>
-    /// <param name="here">Handles the call if this node hosts the instance.</param>
-    /// <param name="there">Sends the call to another node.</param>
+    /// <param name="callLocal">Handles the call if this node hosts the instance.</param>
+    /// <param name="callRemote">Sends the call to another node.</param>
     /// <exception cref="RpcException">No node hosts the instance, or its node rejected the call, is unreachable or does not
     /// support the call.</exception>
-    public static async Task<T> AskAsync<T>(NodeHost host, InstanceId instance, string why, Func<Task<T>> here, Func<Peer.PeerClient, AsyncUnaryCall<T>> there)
+    public static async Task<T> ForwardAsync<T>(NodeHost host, InstanceId instance, string why, Func<Task<T>> callLocal, Func<Peer.PeerClient, AsyncUnaryCall<T>> callRemote)
     {
         var session = host.RequireSession();
         var state = session.Store.Read().State;
-        var order = state.Running.Assignments.Find(instance) ?? throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd component list' shows those that there are.");
-        if (state.Nodes.Find(order.Node) is not { IsGone: false } node)
+        var assignment = state.Running.Assignments.Find(instance) ?? throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd component list' shows those that there are.");
+        if (state.Nodes.Find(assignment.Node) is not { IsRemoved: false } node)
         {
-            throw Errors.Conflict($"{instance} is not running on any node: {(LostHome.IsHomeGone(state, order) ? LostHome.Why(state, order) : "its node was removed from the cluster, and no other node is assigned yet")}.");
+            throw Errors.Conflict($"{instance} is not running on any node: {(LostHome.IsHomeNodeRemoved(state, assignment) ? LostHome.Explain(state, assignment) : "its node was removed from the cluster, and no other node is assigned yet")}.");
         }
 
         if (node.Id.Value == session.NodeId)
         {
-            return await here();
+            return await callLocal();
         }
 
         try
         {
-            return await there(session.Channels.Client(node.Id.Value, node.Address));
+            return await callRemote(session.Channels.Client(node.Id.Value, node.Address));
         }
         catch (RpcException failure) when (failure.StatusCode is StatusCode.Unavailable or StatusCode.Unimplemented)
         {
             throw Errors.Conflict(failure.StatusCode == StatusCode.Unimplemented
                 ? $"Node {node.Name}, which has {instance}, runs an older version that does not know this command. Update it first."
-                : $"Node {node.Name} has {instance}, and {why}, but {LostCall.Reason(failure).TrimEnd('.')}. Try again when the node is back.");
+                : $"Node {node.Name} has {instance}, and {why}, but {ConnectionFailure.Reason(failure).TrimEnd('.')}. Try again when the node is back.");
         }
     }
 }

@@ -12,14 +12,14 @@ namespace Pryvd.Api;
 /// Streams one job to a watcher until the job ends: its record, and the output of its commands, fetched from the nodes that run
 /// them.
 /// </summary>
-internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, LogService logs, PatientWriter<JobNews> writer)
+internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, LogService logs, TimeoutStreamWriter<JobNews> writer)
 {
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>For each node, the position up to which its output has been sent.</summary>
-    private readonly Dictionary<string, string> _read = new(StringComparer.Ordinal) { [request.AfterNode] = request.After };
-    private NodeId? _works;
+    private readonly Dictionary<string, string> _outputPositions = new(StringComparer.Ordinal) { [request.AfterNode] = request.After };
+    private NodeId? _workerNode;
 
     public async Task RunAsync(ServerCallContext context)
     {
@@ -30,13 +30,13 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
             return;
         }
 
-        for (Job? told = null; session.Store.Read() is var view && view.State.Jobs.GetValueOrDefault(request.Id) is { } job;)
+        for (Job? lastSent = null; session.Store.Read() is var view && view.State.Jobs.GetValueOrDefault(request.Id) is { } job;)
         {
             await FollowOutputAsync(job, context.CancellationToken);
-            if (told?.Changed != job.Changed)
+            if (lastSent?.Changed != job.Changed)
             {
-                await writer.WriteAsync(new JobNews { Job = JobMessages.Of(view.State, job) }, "");
-                told = job;
+                await writer.WriteAsync(new JobNews { Job = JobMessages.ToProto(view.State, job) }, "");
+                lastSent = job;
             }
 
             if (!job.IsOpen)
@@ -44,7 +44,7 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
                 return;
             }
 
-            await MoreAsync(view.Position.Index.Next(), context.CancellationToken);
+            await WaitForChangeAsync(view.Position.Index.Next(), context.CancellationToken);
         }
     }
 
@@ -54,21 +54,21 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
     /// </summary>
     private async Task FollowOutputAsync(Job job, CancellationToken cancel)
     {
-        NodeId? works = job.Work is { Action: not JobWork.Reboot } work ? work.Node : null;
-        foreach (var node in new[] { _works, works }.Distinct())
+        NodeId? workerNode = job.Work is { Action: not JobWork.Reboot } work ? work.Node : null;
+        foreach (var node in new[] { _workerNode, workerNode }.Distinct())
         {
             try
             {
                 await (node is { } known ? CopyAsync(known, cancel) : Task.CompletedTask);
             }
-            catch (RpcException away) when (away.StatusCode != StatusCode.ResourceExhausted && !cancel.IsCancellationRequested)
+            catch (RpcException failure) when (failure.StatusCode != StatusCode.ResourceExhausted && !cancel.IsCancellationRequested)
             {
                 // The node's daemon is unreachable or the command has not started. The output stays on the node and is read on
                 // the next poll.
             }
         }
 
-        _works = works;
+        _workerNode = workerNode;
     }
 
     private async Task CopyAsync(NodeId id, CancellationToken cancel)
@@ -78,18 +78,18 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
             return;
         }
 
-        var after = _read.GetValueOrDefault(node.Name, "");
-        await foreach (var lines in (id.Value == session.NodeId ? logs.Kept(JobWork.RunOf(request.Id), after, cancel) : ThereAsync(node, after, cancel)))
+        var after = _outputPositions.GetValueOrDefault(node.Name, "");
+        await foreach (var lines in (id.Value == session.NodeId ? logs.ReadStored(JobWork.RunOf(request.Id), after, cancel) : ReadRemoteAsync(node, after, cancel)))
         {
             await writer.WriteAsync(new JobNews { Output = new JobOutput { Node = node.Name, Lines = lines } }, "");
-            _read[node.Name] = lines.Position.Length > 0 ? lines.Position : _read.GetValueOrDefault(node.Name, "");
+            _outputPositions[node.Name] = lines.Position.Length > 0 ? lines.Position : _outputPositions.GetValueOrDefault(node.Name, "");
         }
     }
 
-    private async IAsyncEnumerable<LogLines> ThereAsync(Model.Node node, string after, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
+    private async IAsyncEnumerable<LogLines> ReadRemoteAsync(Model.Node node, string after, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
     {
         var read = new ReadLogsRequest { Instance = JobWork.RunOf(request.Id).ToString(), After = after };
-        using var call = session.Channels.Client(node.Id.Value, node.Address).ReadLogs(read, deadline: DateTime.UtcNow + Patience, cancellationToken: cancel);
+        using var call = session.Channels.Client(node.Id.Value, node.Address).ReadLogs(read, deadline: DateTime.UtcNow + ReadTimeout, cancellationToken: cancel);
         while (await call.ResponseStream.MoveNext(cancel))
         {
             yield return call.ResponseStream.Current;
@@ -100,11 +100,11 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
     /// Waits until a log entry is applied. While a command runs, returns after the poll interval at the latest, to fetch its
     /// output.
     /// </summary>
-    private async Task MoreAsync(Pryv.Consensus.LogIndex next, CancellationToken cancel)
+    private async Task WaitForChangeAsync(Pryv.Consensus.LogIndex next, CancellationToken cancel)
     {
         using var awake = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var applied = EventFeed.MoreAsync(session, next, awake.Token);
-        await Task.WhenAny(applied, Task.Delay(_works is null ? Timeout.InfiniteTimeSpan : Pace, awake.Token));
+        var applied = EventFeed.WaitForIndexAsync(session, next, awake.Token);
+        await Task.WhenAny(applied, Task.Delay(_workerNode is null ? Timeout.InfiniteTimeSpan : PollInterval, awake.Token));
         await awake.CancelAsync();
         cancel.ThrowIfCancellationRequested();
         if (applied.IsFaulted)

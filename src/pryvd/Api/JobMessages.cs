@@ -7,7 +7,7 @@ namespace Pryvd.Api;
 /// <summary>Converts jobs to API messages.</summary>
 internal static class JobMessages
 {
-    public static Pryv.V1.Job Of(ClusterState state, Job job) => new()
+    public static Pryv.V1.Job ToProto(ClusterState state, Job job) => new()
     {
         Id = job.Id,
         Kind = job.Kind,

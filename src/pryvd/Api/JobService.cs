@@ -22,7 +22,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
     private const string ApproveMethod = "/pryv.v1.Jobs/ApproveJob";
 
     /// <summary>A change is retried because the leader may advance the job concurrently.</summary>
-    private const int MostTries = 20;
+    private const int MaxAttempts = 20;
 
     public void Register()
     {
@@ -41,21 +41,21 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
 
     public override async Task<ListJobsReply> ListJobs(ListJobsRequest request, ServerCallContext context)
     {
-        var (view, info) = await reads.BeginAsync(request.Mode, context);
-        return new ListJobsReply { Jobs = { view.State.Jobs.Values.Reverse().Select(job => JobMessages.Of(view.State, job)) }, Info = info };
+        var (view, info) = await reads.GetViewAsync(request.Mode, context);
+        return new ListJobsReply { Jobs = { view.State.Jobs.Values.Reverse().Select(job => JobMessages.ToProto(view.State, job)) }, Info = info };
     }
 
     public override async Task<GetJobReply> GetJob(GetJobRequest request, ServerCallContext context)
     {
-        var (view, info) = await reads.BeginAsync(request.Mode, context);
-        return new GetJobReply { Job = JobMessages.Of(view.State, view.State.Jobs.GetValueOrDefault(request.Id) ?? throw Unknown(request.Id)), Info = info };
+        var (view, info) = await reads.GetViewAsync(request.Mode, context);
+        return new GetJobReply { Job = JobMessages.ToProto(view.State, view.State.Jobs.GetValueOrDefault(request.Id) ?? throw NotFound(request.Id)), Info = info };
     }
 
     public override Task WatchJob(WatchJobRequest request, IServerStreamWriter<JobNews> responseStream, ServerCallContext context) =>
         watches.RunAsync(context, async session =>
         {
             await Reads.ConfirmAsync(session, context);
-            _ = session.Store.Read().State.Jobs.GetValueOrDefault(request.Id) ?? throw Unknown(request.Id);
+            _ = session.Store.Read().State.Jobs.GetValueOrDefault(request.Id) ?? throw NotFound(request.Id);
             await new JobFeed(session, request, logs, watches.Writer(responseStream, context)).RunAsync(context);
         });
 
@@ -64,11 +64,11 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
     public override Task<WriteReply> ApproveJob(ApproveJobRequest request, ServerCallContext context) => writes.SendAsync<WriteReply>(request, $"job/{request.Id}", context);
 
     /// <summary>Registers the leader-side handler that starts a job.</summary>
-    private void Register<T>(StartRequest<T> start)
+    private void Register<T>(OperationRequest<T> start)
         where T : IMessage<T>, IStartingRequest, new() =>
         writes.Register<T>(start.Method, start.Cause, request => request.RequestId, (request, envelope) =>
         {
-            envelope.PutJob = JobRecords.Of(new JobChange(start.JobOf(host.RequireSession().Store.Read().State, request), []));
+            envelope.PutJob = JobRecords.ToProto(new JobChange(start.CreateJob(host.RequireSession().Store.Read().State, request), []));
             envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
         });
 
@@ -76,7 +76,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
     private async Task<WriteReply> StartMoveAsync(MoveInstanceRequest request, Actor actor, CancellationToken cancel)
     {
         var state = host.RequireSession().Store.Read().State;
-        var job = MoveRequest.Start.JobOf(state, request);
+        var job = MoveRequest.Start.CreateJob(state, request);
         var assignment = state.Running.Assignments.Find(MoveJob.InstanceOf(job))!;
         if (request.FromStandby && JobPreemption.BlockingJob(state, assignment) is { } blocking)
         {
@@ -85,8 +85,8 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         }
 
         var envelope = RequestIds.Envelope(request.RequestId, actor, MoveRequest.Start.Cause);
-        envelope.PutJob = JobRecords.Of(new JobChange(job, []));
-        envelope.Cause = RequestIds.Signed(request.Cause.Length > 0 ? request.Cause : envelope.Cause, actor);
+        envelope.PutJob = JobRecords.ToProto(new JobChange(job, []));
+        envelope.Cause = RequestIds.PrefixWithRemoteCaller(request.Cause.Length > 0 ? request.Cause : envelope.Cause, actor);
         var reply = await writes.CommitAsync(envelope, cancel);
         return new WriteReply { Index = reply.Index, Versions = { reply.Versions } };
 
@@ -102,7 +102,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         }
 
         var mayStillRun = assignment is { Spec.Exclusive: true, IsLeased: false }
-            && state.Nodes.Find(assignment.Node) is { IsGone: false };
+            && state.Nodes.Find(assignment.Node) is { IsRemoved: false };
         if (mayStillRun && !isMachineOff)
         {
             throw Errors.Conflict(
@@ -110,7 +110,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         }
     }
 
-    private Task<WriteReply> StartAsync<T>(StartRequest<T> start, T request, ServerCallContext context)
+    private Task<WriteReply> StartAsync<T>(OperationRequest<T> start, T request, ServerCallContext context)
         where T : IMessage<T> => writes.SendAsync<WriteReply>(request, start.Subject(request), context);
 
     /// <summary>Runs on the leader. The change is computed from the job's current record and is idempotent.</summary>
@@ -119,19 +119,19 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         for (var attempt = 1; ; attempt++)
         {
             var view = host.RequireSession().Store.Read();
-            var job = view.State.Jobs.GetValueOrDefault(id) ?? throw Unknown(id);
+            var job = view.State.Jobs.GetValueOrDefault(id) ?? throw NotFound(id);
             if (change(job) is var next && next == job)
             {
                 return new WriteReply { Index = view.Position.Index.Value };
             }
 
             var envelope = RequestIds.Envelope("", actor, cause);
-            envelope.PutJob = JobRecords.Of(new JobChange(next, []));
+            envelope.PutJob = JobRecords.ToProto(new JobChange(next, []));
             try
             {
                 return new WriteReply { Index = (await writes.CommitAsync(envelope, cancel)).Index };
             }
-            catch (RpcException moved) when (moved.StatusCode == StatusCode.FailedPrecondition && attempt < MostTries)
+            catch (RpcException conflict) when (conflict.StatusCode == StatusCode.FailedPrecondition && attempt < MaxAttempts)
             {
                 // The job record changed in the meantime. Retry with the new record.
             }
@@ -147,5 +147,5 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
 
     private static Job RequireOpen(Job job) => job.IsOpen ? job : throw Errors.Conflict($"Job {job.Id} has ended: it is {job.State.Word()}.");
 
-    private static RpcException Unknown(long id) => Errors.NotFound($"There is no job {id}; 'pryvd job list' shows those that run and the last ones that ended.");
+    private static RpcException NotFound(long id) => Errors.NotFound($"There is no job {id}; 'pryvd job list' shows those that run and the last ones that ended.");
 }

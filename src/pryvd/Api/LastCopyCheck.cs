@@ -12,7 +12,7 @@ internal static class LastCopyCheck
     /// <exception cref="Grpc.Core.RpcException">The node has such a copy.</exception>
     public static void RequireDrainable(ClusterState state, string name)
     {
-        if (state.Nodes.Find(name) is { IsGone: false } node)
+        if (state.Nodes.Find(name) is { IsRemoved: false } node)
         {
             Require(state, node, CopyPolicy.LastCopiesOn(state, node.Id).Where(copy => copy.IsNeededNow));
         }
@@ -23,7 +23,7 @@ internal static class LastCopyCheck
     public static async Task RequireRemovableAsync(ClusterSession session, string name, CancellationToken cancel)
     {
         var state = session.Store.Read().State;
-        if (state.Nodes.Find(name) is not { IsGone: false, IsSilent: false } node)
+        if (state.Nodes.Find(name) is not { IsRemoved: false, IsUnresponsive: false } node)
         {
             return;
         }
@@ -36,7 +36,7 @@ internal static class LastCopyCheck
     /// <exception cref="Grpc.Core.RpcException">The node has such a copy.</exception>
     public static void RequireRemovable(ClusterState state, string name, CopyList? catalog = null)
     {
-        if (state.Nodes.Find(name) is not { IsGone: false } node)
+        if (state.Nodes.Find(name) is not { IsRemoved: false } node)
         {
             return;
         }

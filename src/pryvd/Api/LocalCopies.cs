@@ -56,7 +56,7 @@ internal static class LocalCopies
             throw Errors.Conflict($"Cannot delete copy {id} on node {session.NodeName}: {failure.Message}");
         }
 
-        session.Parts.Logger.LogWarning("Deleted copy {Id} in homes/{Folder} at an operator's request", id, copy.DataFolder);
+        session.Context.Logger.LogWarning("Deleted copy {Id} in homes/{Folder} at an operator's request", id, copy.DataFolder);
     }
 
     public static RpcException NotFound(string id) =>

@@ -17,24 +17,24 @@ internal static class LocalListener
 {
     public const int MaxMessageBytes = 8 * 1024 * 1024;
 
-    /// <param name="sort">Sees each connection first, and may handle it with a protocol other than gRPC.</param>
+    /// <param name="connectionMiddleware">Sees each connection first, and may handle it with a protocol other than gRPC.</param>
     /// <param name="limits">Resource limits for watches.</param>
     public static WebApplication Build(
         SocketFile socket, NodeHost host, LeaderCalls leader, ArtifactStore artifacts, NodeHealth health, Serilog.ILogger log,
-        Func<ConnectionDelegate, ConnectionDelegate> sort, WatchLimits? limits = null)
+        Func<ConnectionDelegate, ConnectionDelegate> connectionMiddleware, WatchLimits? limits = null)
     {
         var state = new StateServices(host, leader, artifacts, log, limits);
         state.Register();
         var raft = new RaftService(host, leader);
         raft.Register(leader);
-        var builder = GrpcApp.Begin(log, StoreFaults.Of, MaxMessageBytes);
-        builder.WebHost.ConfigureKestrel(kestrel => kestrel.ListenUnixSocket(socket.Path, listen => listen.Use(sort)))
+        var builder = GrpcApp.CreateBuilder(log, StoreFaults.ToRpcException, MaxMessageBytes);
+        builder.WebHost.ConfigureKestrel(kestrel => kestrel.ListenUnixSocket(socket.Path, listen => listen.Use(connectionMiddleware)))
             .UseSockets(sockets => sockets.CreateBoundListenSocket = _ => socket.Bind());
         builder.Services.AddGrpcReflection();
         builder.Services.Configure<GrpcServiceOptions>(options => options.Interceptors.Add<AuditLog>());
         state.AddTo(builder.Services).AddSingleton(state.Audit).AddSingleton(health.Service).AddSingleton(raft)
             .AddSingleton(new ClusterService(host, leader)).AddSingleton(new ArtifactService(artifacts, new ImageExport(host, leader, artifacts))).AddSingleton(new StreamRelay(host, state.Audit));
-        var app = builder.Finish();
+        var app = builder.BuildGrpcApp();
         app.MapGrpcService<ClusterService>();
         app.MapGrpcService<RaftService>();
         app.MapGrpcService<ArtifactService>();

@@ -14,39 +14,39 @@ namespace Pryvd.Api;
 /// unreachable node is reported once, and the output resumes when the node is back. If the instance moves, the output continues
 /// from its new node.
 /// </summary>
-/// <param name="here">Reads the output stored on this node.</param>
+/// <param name="readLocal">Reads the output stored on this node.</param>
 internal sealed class LogRelay(
-    ClusterSession session, ReadLogsRequest request, PatientWriter<LogLines> writer, ServerCallContext context,
-    Func<ReadLogsRequest, CancellationToken, IAsyncEnumerable<LogLines>> here)
+    ClusterSession session, ReadLogsRequest request, TimeoutStreamWriter<LogLines> writer, ServerCallContext context,
+    Func<ReadLogsRequest, CancellationToken, IAsyncEnumerable<LogLines>> readLocal)
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Resume positions on the instance's previous nodes, in case the instance returns to one of them.</summary>
-    private readonly Dictionary<string, string> _left = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _previousPositions = new(StringComparer.Ordinal);
     private readonly ReadLogsRequest _next = request.Clone();
-    private bool _isAnswered;
-    private bool _isBegun;
-    private bool _isAway;
+    private bool _headersSent;
+    private bool _hasWritten;
+    private bool _isUnreachable;
 
     /// <param name="instance">A configured instance, which may not have a node yet.</param>
     /// <exception cref="RpcException">The instance no longer exists, or its node is unreachable and the reader is not following
     /// or has received nothing yet.</exception>
     public async Task RunAsync(InstanceId instance)
     {
-        if (request.Follow && (Placed(instance) is not { } first || !HasStarted(first)))
+        if (request.Follow && (FindAssignment(instance) is not { } first || !HasStarted(first)))
         {
-            await SayAsync($"{instance} is not running, 'pryvd component explain {instance}' shows why; waiting for output");
+            await WriteNoticeAsync($"{instance} is not running, 'pryvd component explain {instance}' shows why; waiting for output");
         }
 
-        for (var at = request.Follow ? await PlacedAsync(instance) : Placed(instance); at is not null; at = await AgainAsync(at))
+        for (var assignment = request.Follow ? await WaitForAssignmentAsync(instance) : FindAssignment(instance); assignment is not null; assignment = await ReconnectAsync(assignment))
         {
             try
             {
-                await CopyAsync(at);
+                await CopyAsync(assignment);
             }
-            catch (RpcException lost) when (IsAway(lost))
+            catch (RpcException failure) when (IsUnreachable(failure))
             {
-                await MissAsync(at, lost);
+                await ReportUnreachableAsync(assignment, failure);
             }
 
             if (!request.Follow)
@@ -55,61 +55,61 @@ internal sealed class LogRelay(
             }
         }
 
-        if (!_isBegun)
+        if (!_hasWritten)
         {
-            await SayAsync(Silence(instance));
+            await WriteNoticeAsync(NoOutputNotice(instance));
         }
     }
 
     // These status codes come from a daemon that is stopping, starting or no longer responding.
-    private bool IsAway(RpcException lost) => !context.CancellationToken.IsCancellationRequested
-        && lost.StatusCode is StatusCode.Unavailable or StatusCode.Internal or StatusCode.Cancelled or StatusCode.Unknown or StatusCode.FailedPrecondition;
+    private bool IsUnreachable(RpcException failure) => !context.CancellationToken.IsCancellationRequested
+        && failure.StatusCode is StatusCode.Unavailable or StatusCode.Internal or StatusCode.Cancelled or StatusCode.Unknown or StatusCode.FailedPrecondition;
 
-    private Assignment? Placed(InstanceId instance) => session.Store.Read().State.Running.Assignments.Find(instance.Whole);
+    private Assignment? FindAssignment(InstanceId instance) => session.Store.Read().State.Running.Assignments.Find(instance.Parent);
 
-    private bool HasStarted(Assignment at) => (session.Store.Read().State.Running.StatusOf(at)?.State ?? InstanceState.Pending)
+    private bool HasStarted(Assignment assignment) => (session.Store.Read().State.Running.StatusOf(assignment)?.State ?? InstanceState.Pending)
         is not (InstanceState.Pending or InstanceState.Fetching or InstanceState.Preparing);
 
-    private string Silence(InstanceId instance) => Placed(instance) is { } at && HasStarted(at)
+    private string NoOutputNotice(InstanceId instance) => FindAssignment(instance) is { } assignment && HasStarted(assignment)
         ? $"{instance} has written nothing yet"
         : $"{instance} has not run yet; 'pryvd component explain {instance}' says what it waits for";
 
-    private async Task CopyAsync(Assignment at)
+    private async Task CopyAsync(Assignment assignment)
     {
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        var watching = request.Follow ? EndWhenMovedAsync(at, over) : Task.CompletedTask;
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        var watching = request.Follow ? EndWhenMovedAsync(assignment, stop) : Task.CompletedTask;
         try
         {
-            var isHere = at.Node.Value == session.NodeId;
-            var output = isHere ? here(_next, over.Token) : ThereAsync(at, over.Token);
-            await (isHere ? AnswerAsync() : Task.CompletedTask);
+            var isHere = assignment.Node.Value == session.NodeId;
+            var output = isHere ? readLocal(_next, stop.Token) : ReadRemoteAsync(assignment, stop.Token);
+            await (isHere ? SendHeadersAsync() : Task.CompletedTask);
             await foreach (var lines in output)
             {
-                _isAway = false;
+                _isUnreachable = false;
                 await writer.WriteAsync(lines, "");
-                _isBegun = true;
+                _hasWritten = true;
                 _next.After = lines.Position.Length > 0 ? lines.Position : _next.After;
             }
         }
         catch (Exception e) when (e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled }
-            && over.IsCancellationRequested && !context.CancellationToken.IsCancellationRequested)
+            && stop.IsCancellationRequested && !context.CancellationToken.IsCancellationRequested)
         {
             // The instance moved. The remaining output is on its new node.
         }
         finally
         {
-            await over.CancelAsync();
+            await stop.CancelAsync();
             await watching;
         }
     }
 
-    private async IAsyncEnumerable<LogLines> ThereAsync(Assignment at, [EnumeratorCancellation] CancellationToken ct)
+    private async IAsyncEnumerable<LogLines> ReadRemoteAsync(Assignment assignment, [EnumeratorCancellation] CancellationToken ct)
     {
-        var node = session.Store.Read().State.Nodes.Find(at.Node)
-            ?? throw Errors.NotFound($"The node of {at.Instance} is not known here (yet); try again.");
+        var node = session.Store.Read().State.Nodes.Find(assignment.Node)
+            ?? throw Errors.NotFound($"The node of {assignment.Instance} is not known here (yet); try again.");
         using var call = session.Channels.Client(node.Id.Value, node.Address).ReadLogs(_next, cancellationToken: ct);
         await call.ResponseHeadersAsync;
-        await AnswerAsync();
+        await SendHeadersAsync();
         while (await call.ResponseStream.MoveNext(ct))
         {
             yield return call.ResponseStream.Current;
@@ -120,30 +120,30 @@ internal sealed class LogRelay(
     /// Sends the response headers, so that the reader knows the stream is open even if the instance writes nothing for a long
     /// time.
     /// </summary>
-    private async Task AnswerAsync()
+    private async Task SendHeadersAsync()
     {
-        if (!_isAnswered && !_isBegun)
+        if (!_headersSent && !_hasWritten)
         {
             await context.WriteResponseHeadersAsync([]);
         }
 
-        _isAnswered = true;
+        _headersSent = true;
     }
 
     /// <summary>
     /// Cancels the read after the instance has moved, waiting one more poll interval for its last lines on the old node.
     /// </summary>
-    private async Task EndWhenMovedAsync(Assignment at, CancellationTokenSource over)
+    private async Task EndWhenMovedAsync(Assignment assignment, CancellationTokenSource stop)
     {
         try
         {
-            while (Placed(at.Instance)?.Node == at.Node)
+            while (FindAssignment(assignment.Instance)?.Node == assignment.Node)
             {
-                await Task.Delay(Pause, over.Token);
+                await Task.Delay(PollInterval, stop.Token);
             }
 
-            await Task.Delay(Pause, over.Token);
-            await over.CancelAsync();
+            await Task.Delay(PollInterval, stop.Token);
+            await stop.CancelAsync();
         }
         catch (OperationCanceledException)
         {
@@ -151,45 +151,45 @@ internal sealed class LogRelay(
         }
     }
 
-    private async Task MissAsync(Assignment at, RpcException lost)
+    private async Task ReportUnreachableAsync(Assignment assignment, RpcException failure)
     {
-        var name = session.Store.Read().State.Nodes.Find(at.Node) is { } node ? $"{node.Name} ({node.Address})" : at.Node.Value;
-        var reason = $"Node {name}, where {at.Instance} is, cannot be reached: {lost.Status.DebugException?.GetBaseException().Message ?? lost.Status.Detail}";
-        if (!request.Follow || !_isBegun)
+        var name = session.Store.Read().State.Nodes.Find(assignment.Node) is { } node ? $"{node.Name} ({node.Address})" : assignment.Node.Value;
+        var reason = $"Node {name}, where {assignment.Instance} is, cannot be reached: {failure.Status.DebugException?.GetBaseException().Message ?? failure.Status.Detail}";
+        if (!request.Follow || !_hasWritten)
         {
-            throw lost.StatusCode == StatusCode.Unavailable || LostCall.Is(lost) ? new RpcException(new Status(StatusCode.Unavailable, $"{reason} The instance's output is stored only on that node.")) : lost;
+            throw failure.StatusCode == StatusCode.Unavailable || ConnectionFailure.Is(failure) ? new RpcException(new Status(StatusCode.Unavailable, $"{reason} The instance's output is stored only on that node.")) : failure;
         }
 
-        if (!_isAway)
+        if (!_isUnreachable)
         {
-            _isAway = true;
-            session.Parts.Logger.LogInformation("Waiting for the output of {Instance}: {Reason}", at.Instance, reason);
-            await SayAsync($"{reason} The output resumes when the node is back.");
+            _isUnreachable = true;
+            session.Context.Logger.LogInformation("Waiting for the output of {Instance}: {Reason}", assignment.Instance, reason);
+            await WriteNoticeAsync($"{reason} The output resumes when the node is back.");
         }
     }
 
     /// <summary>Waits briefly, then returns the instance's current assignment.</summary>
-    private async Task<Assignment> AgainAsync(Assignment former)
+    private async Task<Assignment> ReconnectAsync(Assignment previous)
     {
-        await Task.Delay(Pause, context.CancellationToken);
-        var now = await PlacedAsync(former.Instance);
-        if (now.Node != former.Node)
+        await Task.Delay(PollInterval, context.CancellationToken);
+        var now = await WaitForAssignmentAsync(previous.Instance);
+        if (now.Node != previous.Node)
         {
-            _left[former.Node.Value] = _next.After;
-            (_next.After, _next.Tail, _isAway) = (_left.GetValueOrDefault(now.Node.Value, ""), 0, false);
+            _previousPositions[previous.Node.Value] = _next.After;
+            (_next.After, _next.Tail, _isUnreachable) = (_previousPositions.GetValueOrDefault(now.Node.Value, ""), 0, false);
             var name = session.Store.Read().State.Nodes.Find(now.Node)?.Name ?? now.Node.Value;
-            await SayAsync($"{former.Instance} is on node {name} now; its output from that node follows");
+            await WriteNoticeAsync($"{previous.Instance} is on node {name} now; its output from that node follows");
         }
 
         return now;
     }
 
     /// <summary>Waits until the instance is assigned to a node.</summary>
-    private async Task<Assignment> PlacedAsync(InstanceId instance)
+    private async Task<Assignment> WaitForAssignmentAsync(InstanceId instance)
     {
         while (true)
         {
-            if (Placed(instance) is { } placed)
+            if (FindAssignment(instance) is { } placed)
             {
                 return placed;
             }
@@ -199,17 +199,17 @@ internal sealed class LogRelay(
                 throw Errors.NotFound($"There is no instance {instance} any more.");
             }
 
-            await Task.Delay(Pause, context.CancellationToken);
+            await Task.Delay(PollInterval, context.CancellationToken);
         }
     }
 
     /// <summary>Returns whether the component's spec includes the instance, whether or not it is assigned to a node.</summary>
     public static bool IsWanted(ClusterSession session, InstanceId instance) =>
-        session.Store.Read().State.Running.Components.GetValueOrDefault(instance.Component) is { Deleting: false } component && component.Spec.Has(instance.Whole);
+        session.Store.Read().State.Running.Components.GetValueOrDefault(instance.Component) is { Deleting: false } component && component.Spec.Has(instance.Parent);
 
-    private Task SayAsync(string word)
+    private Task WriteNoticeAsync(string notice)
     {
-        _isBegun = true;
-        return writer.WriteAsync(LogReader.OwnWord(word), "");
+        _hasWritten = true;
+        return writer.WriteAsync(LogReader.Notice(notice), "");
     }
 }

@@ -15,26 +15,26 @@ namespace Pryvd.Api;
 /// <summary>Serves instance output on any node by relaying it from the node that hosts the instance.</summary>
 internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
 {
-    public const int MostTail = 1_000_000;
+    public const int MaxTail = 1_000_000;
 
     public override Task ReadLogs(ReadLogsRequest request, IServerStreamWriter<LogLines> responseStream, ServerCallContext context) =>
         RunAsync(context, session =>
         {
             var writer = watches.Writer(responseStream, context);
-            var instance = Checked(request);
+            var instance = Validate(request);
             AuditLog.SetSubject(context, $"instance/{instance}");
             RequirePart(instance);
             return AssignmentOf(instance) is not null || LogRelay.IsWanted(session, instance)
                 ? new LogRelay(session, request, writer, context, (next, ct) => OutputOf(instance, next, ct)).RunAsync(instance)
-                : HereAsync(instance, request, writer, context);
+                : ReadLocalAsync(instance, request, writer, context);
         });
 
     public override Task FindLogs(FindLogsRequest request, IServerStreamWriter<FoundLogs> responseStream, ServerCallContext context) =>
-        RunAsync(context, session => new LogFinding(session, host.Options.Datacenter).RunAsync(request, watches.Writer(responseStream, context), context.CancellationToken));
+        RunAsync(context, session => new DatacenterLogSearch(session, host.Options.Datacenter).RunAsync(request, watches.Writer(responseStream, context), context.CancellationToken));
 
     /// <summary>Reads only the output stored on this node. Other nodes call this when they relay output.</summary>
-    public Task ReadHere(ReadLogsRequest request, IServerStreamWriter<LogLines> responseStream, ServerCallContext context) =>
-        RunAsync(context, _ => HereAsync(Checked(request), request, watches.Writer(responseStream, context), context));
+    public Task ReadLocal(ReadLogsRequest request, IServerStreamWriter<LogLines> responseStream, ServerCallContext context) =>
+        RunAsync(context, _ => ReadLocalAsync(Validate(request), request, watches.Writer(responseStream, context), context));
 
     private Task RunAsync(ServerCallContext context, Func<ClusterSession, Task> read) => watches.RunAsync(context, async session =>
     {
@@ -48,16 +48,16 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
         }
     });
 
-    private static InstanceId Checked(ReadLogsRequest request)
+    private static InstanceId Validate(ReadLogsRequest request)
     {
         if (!InstanceId.TryParseWithPart(request.Instance, out var instance))
         {
             throw Errors.Invalid($"'{request.Instance}' is not a valid instance; write component/number, for example core/0.");
         }
 
-        if (request.Tail is < 0 or > MostTail)
+        if (request.Tail is < 0 or > MaxTail)
         {
-            throw Errors.Invalid($"The number of lines must be 0 to {MostTail}; 0 means all stored lines.");
+            throw Errors.Invalid($"The number of lines must be 0 to {MaxTail}; 0 means all stored lines.");
         }
 
         return instance;
@@ -66,7 +66,7 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
     /// <summary>
     /// Reads the locally stored output of an instance or job after a position. The result is empty if this node has none.
     /// </summary>
-    public IAsyncEnumerable<LogLines> Kept(InstanceId instance, string after, CancellationToken cancel) =>
+    public IAsyncEnumerable<LogLines> ReadStored(InstanceId instance, string after, CancellationToken cancel) =>
         FilesOf(instance).ReadAsync(0, follow: false, OutputPosition.TryParse(after, out var position) ? position : null, cancel);
 
     private static string CursorOf(ReadLogsRequest request) => JournalReader.IsCursor(request.After) ? request.After : "";
@@ -87,7 +87,7 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
         throw Errors.Invalid("Invalid output position; pass a position exactly as it was received, or omit it.");
     }
 
-    private async Task HereAsync(InstanceId instance, ReadLogsRequest request, PatientWriter<LogLines> writer, ServerCallContext context)
+    private async Task ReadLocalAsync(InstanceId instance, ReadLogsRequest request, TimeoutStreamWriter<LogLines> writer, ServerCallContext context)
     {
         if (!FilesOf(instance).Exists && AssignmentOf(instance) is null)
         {
@@ -102,7 +102,7 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
 
     private LogReader FilesOf(InstanceId instance) => new(new AgentPaths(Path.GetFullPath(host.Folder.Path)).LogsOf(instance), host.Clock);
 
-    private Assignment? AssignmentOf(InstanceId instance) => host.RequireSession().Store.Read().State.Running.Assignments.Find(instance.Whole);
+    private Assignment? AssignmentOf(InstanceId instance) => host.RequireSession().Store.Read().State.Running.Assignments.Find(instance.Parent);
 
     /// <summary>Checks that the request names a valid part, because each part has its own output.</summary>
     private void RequirePart(InstanceId instance)
@@ -112,13 +112,13 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
             return;
         }
 
-        if (AssignmentOf(instance)?.Spec.PartPrograms.Select(program => program.Name).ToList() is { } parts && (instance.Part.Length == 0 ? parts.Count > 0 : !parts.Contains(instance.Part)))
+        if (AssignmentOf(instance)?.Spec.PartProcesses.Select(part => part.Name).ToList() is { } parts && (instance.Part.Length == 0 ? parts.Count > 0 : !parts.Contains(instance.Part)))
         {
-            throw Errors.Invalid(parts.Count == 0 ? $"{instance.Whole} has no parts; leave '/{instance.Part}' out." : $"{instance.Whole} has these parts, each with its own output: {string.Join(", ", parts)}. Name one, as in {instance.Whole}/{parts[0]}.");
+            throw Errors.Invalid(parts.Count == 0 ? $"{instance.Parent} has no parts; leave '/{instance.Part}' out." : $"{instance.Parent} has these parts, each with its own output: {string.Join(", ", parts)}. Name one, as in {instance.Parent}/{parts[0]}.");
         }
     }
 
-    private async Task CopyAsync(InstanceId instance, ReadLogsRequest request, PatientWriter<LogLines> writer, ServerCallContext context)
+    private async Task CopyAsync(InstanceId instance, ReadLogsRequest request, TimeoutStreamWriter<LogLines> writer, ServerCallContext context)
     {
         await foreach (var lines in OutputOf(instance, request, context.CancellationToken))
         {
@@ -130,7 +130,7 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
     {
         var guard = GuardFolder.In(host.Folder.Path);
         return AssignmentOf(instance)?.Spec.Driver == Driver.Systemd && Directory.Exists(guard.Path)
-            ? new JournalReader(UnitNames.Of(guard).Unit(instance.Component, instance.Number)).ReadAsync(request.Tail, request.Follow, CursorOf(request), ct)
+            ? new JournalReader(UnitNames.For(guard).Unit(instance.Component, instance.Number)).ReadAsync(request.Tail, request.Follow, CursorOf(request), ct)
             : FilesOf(instance).ReadAsync(request.Tail, request.Follow, AfterOf(request), ct);
     }
 }

@@ -11,40 +11,40 @@ internal static class MachineNotices
     /// <summary>
     /// Node certificates are renewed ten days before they expire, so one that expires within this time indicates a fault.
     /// </summary>
-    private static readonly TimeSpan Unrenewed = TimeSpan.FromDays(5);
+    private static readonly TimeSpan CertificateWarningPeriod = TimeSpan.FromDays(5);
 
     /// <summary>How long the status reports that a node came back with an outdated disk.</summary>
-    private static readonly TimeSpan Remembered = TimeSpan.FromDays(2);
+    private static readonly TimeSpan OldDiskNoticePeriod = TimeSpan.FromDays(2);
 
     /// <summary>Maximum number of names listed in one notice.</summary>
-    private const int Most = 10;
+    private const int MaxListedNames = 10;
 
     /// <param name="nowMs">The cluster time.</param>
-    public static IEnumerable<Notice> Of(ClusterState state, long nowMs) => Copies(state).Concat(OldDisks(state, nowMs)).Concat(Returned(state)).Concat(Needs(state, nowMs)).Concat(Certificates(state, nowMs));
+    public static IEnumerable<Notice> Collect(ClusterState state, long nowMs) => Clones(state).Concat(OldDisks(state, nowMs)).Concat(RestartedProjects(state)).Concat(Needs(state, nowMs)).Concat(Certificates(state, nowMs));
 
-    private static IEnumerable<Notice> Returned(ClusterState state) => state.Nodes.Living
+    private static IEnumerable<Notice> RestartedProjects(ClusterState state) => state.Nodes.Active
         .SelectMany(node => ReturnedProject.On(node).Select(project => new Notice(AlertCode.ComposeProjectRestarted, $"node/{node.Name}", $"The compose project {project.Name} runs on {node.Name} again, although a component replaced it: it serves old data, and writes to it do not reach the cluster. "
             + $"Stop it with '{project.Command}' on that node, then find the unit, cron line or person that started it.")));
 
-    private static IEnumerable<Notice> Copies(ClusterState state) => state.Nodes.Living
-        .Where(node => !node.IsSilent && DiskCopies.Of(node) is not null)
-        .Select(node => new Notice(AlertCode.MachineCloned, $"node/{node.Name}", $"A copy of the machine of {node.Name} was started at {DiskCopies.Of(node)}. The copy was rejected and runs nothing, and {node.Name} is not affected; 'pryvd status' on the copy shows how to make it a new node."));
+    private static IEnumerable<Notice> Clones(ClusterState state) => state.Nodes.Active
+        .Where(node => !node.IsUnresponsive && DiskCopies.CloneAddressOf(node) is not null)
+        .Select(node => new Notice(AlertCode.MachineCloned, $"node/{node.Name}", $"A copy of the machine of {node.Name} was started at {DiskCopies.CloneAddressOf(node)}. The copy was rejected and runs nothing, and {node.Name} is not affected; 'pryvd status' on the copy shows how to make it a new node."));
 
     /// <summary>
     /// Reports instances that continue on an outdated disk. Instances with newer data elsewhere do not run, and are reported with
     /// the other instances that are down.
     /// </summary>
     private static IEnumerable<Notice> OldDisks(ClusterState state, long nowMs) =>
-        from node in state.Nodes.Living
+        from node in state.Nodes.Active
         let disk = node.OldDisk
-        where disk is not null && nowMs - state.PastMs(disk.SinceMs) < Remembered.TotalMilliseconds
-        let held = state.Running.Assignments.On(node.Id).Where(held => held is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower, HomeFrom: 0 } && held.Generation < disk.Since.Value).Select(held => $"{held.Instance}").ToList()
-        where held.Count > 0
-        select new Notice(AlertCode.OldDisk, $"node/{node.Name}", string.Create(CultureInfo.InvariantCulture, $"{node.Name} came back {Age.Of(nowMs - state.PastMs(disk.SinceMs))} ago with its disk as it was on {DateTimeOffset.FromUnixTimeMilliseconds(disk.Ms):yyyy-MM-dd HH:mm} UTC. ")
-            + $"The cluster has no newer data of {string.Join(", ", held.Take(Most))}{(held.Count > Most ? $" and {held.Count - Most} more" : "")}, so {(held.Count == 1 ? "it continues" : "they continue")} with the old data. If you have newer data, stop the component and copy the data into homes/{held[0]} on that node.");
+        where disk is not null && nowMs - state.PastMs(disk.SinceMs) < OldDiskNoticePeriod.TotalMilliseconds
+        let instances = state.Running.Assignments.On(node.Id).Where(instances => instances is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower, HomeFrom: 0 } && instances.Generation < disk.Since.Value).Select(instances => $"{instances.Instance}").ToList()
+        where instances.Count > 0
+        select new Notice(AlertCode.OldDisk, $"node/{node.Name}", string.Create(CultureInfo.InvariantCulture, $"{node.Name} came back {Age.Format(nowMs - state.PastMs(disk.SinceMs))} ago with its disk as it was on {DateTimeOffset.FromUnixTimeMilliseconds(disk.Ms):yyyy-MM-dd HH:mm} UTC. ")
+            + $"The cluster has no newer data of {string.Join(", ", instances.Take(MaxListedNames))}{(instances.Count > MaxListedNames ? $" and {instances.Count - MaxListedNames} more" : "")}, so {(instances.Count == 1 ? "it continues" : "they continue")} with the old data. If you have newer data, stop the component and copy the data into homes/{instances[0]} on that node.");
 
-    private static IEnumerable<Notice> Needs(ClusterState state, long nowMs) => state.Nodes.Living
-        .Where(node => !node.IsSilent)
+    private static IEnumerable<Notice> Needs(ClusterState state, long nowMs) => state.Nodes.Active
+        .Where(node => !node.IsUnresponsive)
         .SelectMany(node => node.Warnings.Select(warning => ToAlert(node.Name, warning, nowMs)))
         .OfType<Notice>();
 
@@ -87,7 +87,7 @@ internal static class MachineNotices
         return new Notice(AlertCode.DataLeftBehind, $"node/{node}", text);
     }
 
-    private static IEnumerable<Notice> Certificates(ClusterState state, long nowMs) => state.Nodes.Living
-        .Where(node => !node.IsSilent && node.Certificate.NotAfterMs - nowMs < Unrenewed.TotalMilliseconds)
-        .Select(node => new Notice(AlertCode.NodeCertificateExpiring, $"node/{node.Name}", $"The certificate of {node.Name} {(node.Certificate.NotAfterMs <= nowMs ? "has expired" : $"expires in {Age.Of(node.Certificate.NotAfterMs - nowMs)}")} and was not renewed; 'journalctl -u pryvd' on that node shows why."));
+    private static IEnumerable<Notice> Certificates(ClusterState state, long nowMs) => state.Nodes.Active
+        .Where(node => !node.IsUnresponsive && node.Certificate.NotAfterMs - nowMs < CertificateWarningPeriod.TotalMilliseconds)
+        .Select(node => new Notice(AlertCode.NodeCertificateExpiring, $"node/{node.Name}", $"The certificate of {node.Name} {(node.Certificate.NotAfterMs <= nowMs ? "has expired" : $"expires in {Age.Format(node.Certificate.NotAfterMs - nowMs)}")} and was not renewed; 'journalctl -u pryvd' on that node shows why."));
 }

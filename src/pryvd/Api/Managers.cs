@@ -12,12 +12,12 @@ internal static class Managers
     /// <param name="change">Maps the node's current cluster-assigned tags to its new tags.</param>
     public static void RequireEnough(ClusterState state, string name, Func<TagSet, TagSet> change)
     {
-        if (state.Nodes.Find(name) is not { IsGone: false } node || !IsManager(node) || IsManager(node with { Tags = change(node.Tags) }))
+        if (state.Nodes.Find(name) is not { IsRemoved: false } node || !IsManager(node) || IsManager(node with { Tags = change(node.Tags) }))
         {
             return;
         }
 
-        var managers = state.Nodes.Living.Count(IsManager);
+        var managers = state.Nodes.Active.Count(IsManager);
         if (Voters(managers - 1, state) < Voters(managers, state))
         {
             throw Rpc.Errors.Conflict(managers == 1

@@ -9,10 +9,10 @@ internal sealed class NodeFeed() : Feed<NodeChange>(SubjectPrefix)
 
     protected override string PositionOf(NodeChange message) => message.Position;
 
-    protected override IEnumerable<NodeChange> Now(ReadView view)
+    protected override IEnumerable<NodeChange> InitialItems(ReadView view)
     {
-        var nodes = view.State.Nodes.Living.ToList();
-        return nodes.Select((node, number) => new NodeChange { Node = NodeMessages.Of(view.State, node), Position = number == nodes.Count - 1 ? view.Now.ToString() : "" });
+        var nodes = view.State.Nodes.Active.ToList();
+        return nodes.Select((node, number) => new NodeChange { Node = NodeMessages.ToProto(view.State, node), Position = number == nodes.Count - 1 ? view.Now.ToString() : "" });
     }
 
     protected override IEnumerable<NodeChange> Changes(ReadView view, IReadOnlyList<Model.Event> events) => events.Select(item => Change(view, item)).OfType<NodeChange>();
@@ -28,8 +28,8 @@ internal sealed class NodeFeed() : Feed<NodeChange>(SubjectPrefix)
     /// name, which is not a node yet.
     /// </summary>
     private static NodeChange? Changed(ReadView view, string name, Model.Event item) =>
-        item.Kind != "node.commissioned" && view.State.Nodes.FindLiving(name) is { } node && node.Changed == item.Position.Index
-            ? new NodeChange { Node = NodeMessages.Of(view.State, node), Position = item.Position.ToString() }
+        item.Kind != "node.commissioned" && view.State.Nodes.FindActive(name) is { } node && node.Changed == item.Position.Index
+            ? new NodeChange { Node = NodeMessages.ToProto(view.State, node), Position = item.Position.ToString() }
             : null;
 
     /// <summary>
@@ -37,10 +37,10 @@ internal sealed class NodeFeed() : Feed<NodeChange>(SubjectPrefix)
     /// </summary>
     private static NodeChange Removed(ReadView view, string name, Model.Event item)
     {
-        var gone = view.State.Nodes.Gone.FirstOrDefault(node => node.Name == name && node.Changed == item.Position.Index);
+        var removed = view.State.Nodes.Removed.FirstOrDefault(node => node.Name == name && node.Changed == item.Position.Index);
         return new NodeChange
         {
-            Node = gone is null ? new Node { Name = name, ChangedIndex = item.Position.Index.Value } : NodeMessages.Of(view.State, gone),
+            Node = removed is null ? new Node { Name = name, ChangedIndex = item.Position.Index.Value } : NodeMessages.ToProto(view.State, removed),
             Removed = true,
             Position = item.Position.ToString(),
         };

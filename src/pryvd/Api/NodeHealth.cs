@@ -16,8 +16,8 @@ internal sealed class NodeHealth
     public NodeHealth(NodeHost host)
     {
         _host = host;
-        host.StandingChanged += Tell;
-        Tell();
+        host.PhaseChanged += UpdateStatus;
+        UpdateStatus();
     }
 
     public HealthServiceImpl Service { get; } = new();
@@ -26,9 +26,9 @@ internal sealed class NodeHealth
     public void Stop()
     {
         _isStopping = true;
-        Tell();
+        UpdateStatus();
     }
 
-    private void Tell() => Service.SetStatus(
-        "", _host.Standing == NodeStanding.Running && !_isStopping ? ServingStatus.Serving : ServingStatus.NotServing);
+    private void UpdateStatus() => Service.SetStatus(
+        "", _host.Phase == NodePhase.Running && !_isStopping ? ServingStatus.Serving : ServingStatus.NotServing);
 }

@@ -7,7 +7,7 @@ namespace Pryvd.Api;
 /// <summary>Converts nodes to API messages.</summary>
 internal static class NodeMessages
 {
-    public static Pryv.V1.Node Of(ClusterState state, Node node)
+    public static Pryv.V1.Node ToProto(ClusterState state, Node node)
     {
         var message = new Pryv.V1.Node
         {
@@ -23,20 +23,20 @@ internal static class NodeMessages
             CertificateExpiresMs = node.Certificate.NotAfterMs,
             ChangedIndex = node.Changed.Value,
             Cordoned = node.Cordoned,
-            ReturnsAs = node.IsSilent ? node.Returning.Word() : "",
-            Trouble = node.Trouble?.Kind.Word() ?? "",
-            TroubleText = node.Trouble?.Text ?? "",
-            Drained = node.State == NodeState.Draining && DrainJob.Leaving(state, node).Count == 0,
+            ReturnsAs = node.IsUnresponsive ? node.StateOnReturn.Word() : "",
+            Trouble = node.Condition?.Kind.Word() ?? "",
+            TroubleText = node.Condition?.Text ?? "",
+            Drained = node.State == NodeState.Draining && DrainJob.InstancesToMove(state, node).Count == 0,
         };
-        message.Duties.Add(Duties.Of(node).Select(duty => duty.Word()));
-        message.Tags.Add(LegacyWarningTags.Hide(DiskCopies.Without(node.EffectiveTags)).Items.ToDictionary());
+        message.Duties.Add(Duties.ForNode(node).Select(duty => duty.Word()));
+        message.Tags.Add(LegacyWarningTags.Hide(DiskCopies.StripInternalTags(node.EffectiveTags)).Items.ToDictionary());
         return message;
     }
 
     /// <summary>
     /// Converts a discovered machine. Tags commissioned for its name take precedence over the tags from its source.
     /// </summary>
-    public static Pryv.V1.Machine Of(MachineSource source, Machine machine, ClusterState state)
+    public static Pryv.V1.Machine ToProto(MachineSource source, Machine machine, ClusterState state)
     {
         var commissioned = state.Commissioned.GetValueOrDefault(machine.Name);
         return new Pryv.V1.Machine
@@ -45,14 +45,14 @@ internal static class NodeMessages
             Address = machine.Address,
             Source = source.Name,
             MissingSinceMs = machine.MissingMs,
-            Joined = state.Nodes.FindLiving(machine.Name) is not null,
+            Joined = state.Nodes.FindActive(machine.Name) is not null,
             Commissioned = commissioned is not null,
             Group = commissioned?.Group ?? "",
             Tags = { (commissioned?.Tags ?? machine.Tags).Items.ToDictionary() },
         };
     }
 
-    public static Pryv.V1.NodeTransition Of(NodeTransition step) => new()
+    public static Pryv.V1.NodeTransition ToProto(NodeTransition step) => new()
     {
         From = step.From?.Word() ?? "",
         To = step.To.Word(),

@@ -12,43 +12,43 @@ namespace Pryvd.Api;
 /// </summary>
 /// <param name="state">The leader's state.</param>
 /// <param name="node">The requesting node.</param>
-/// <param name="open">Decrypts secrets on the leader.</param>
-internal sealed class NodeSecrets(ClusterState state, Node node, Func<IReadOnlyList<ExtraVar>, CancellationToken, Task<IReadOnlyList<string>>> open)
+/// <param name="decrypt">Decrypts secrets on the leader.</param>
+internal sealed class NodeSecrets(ClusterState state, Node node, Func<IReadOnlyList<ExtraVar>, CancellationToken, Task<IReadOnlyList<string>>> decrypt)
 {
-    private static readonly string[] WithBackups =
-        [JobWork.Save, JobWork.Fetch, JobWork.Tidy, JobWork.UserSave, JobWork.UserFetch, JobWork.UserPut, JobWork.UserBack];
+    private static readonly string[] BackupActions =
+        [JobWork.Save, JobWork.Fetch, JobWork.Prune, JobWork.UserSave, JobWork.UserFetch, JobWork.UserPut, JobWork.UserBack];
 
     /// <exception cref="RpcException">The node does not need one of the secrets; the message names that secret.</exception>
-    public async Task RequireAsync(IEnumerable<VarName> asked, CancellationToken cancel)
+    public async Task RequireAsync(IEnumerable<VarName> requested, CancellationToken cancel)
     {
-        var left = asked.Where(name => !IsOfBackups(name)).ToHashSet();
-        var facts = new ClusterFacts(state, AgentSelf.Of(node), null);
-        var secrets = new OpenedSecrets(open);
-        foreach (var order in state.Running.Assignments.All.Where(order => order.Node == node.Id))
+        var remaining = requested.Where(name => !IsNeededForBackup(name)).ToHashSet();
+        var cluster = new TemplateData(state, AgentSelf.FromNode(node), null);
+        var secrets = new SecretCache(decrypt);
+        foreach (var assignment in state.Running.Assignments.All.Where(assignment => assignment.Node == node.Id))
         {
-            if (left.Count == 0)
+            if (remaining.Count == 0)
             {
                 return;
             }
 
-            left.ExceptWith(await UsedByAsync(new Reading(order, facts, secrets), cancel));
+            remaining.ExceptWith(await UsedByAsync(new ConfigurationLoader(assignment, cluster, secrets), cancel));
         }
 
-        if (left.Count > 0)
+        if (remaining.Count > 0)
         {
             throw new RpcException(new Status(
                 StatusCode.PermissionDenied,
-                $"Node {node.Name} may not read {left.First()}: no instance there uses it, and the node has the tag operate=no. Run the command on another node."));
+                $"Node {node.Name} may not read {remaining.First()}: no instance there uses it, and the node has the tag operate=no. Run the command on another node."));
         }
     }
 
-    private bool IsOfBackups(VarName name) => name.Scope == VarScope.Cluster && BackupSettings.IsKey(name.Key)
-        && JobWork.For(state, node.Id).Any(item => WithBackups.Contains(item.Work.Action));
+    private bool IsNeededForBackup(VarName name) => name.Scope == VarScope.Cluster && BackupSettings.IsKey(name.Key)
+        && JobWork.For(state, node.Id).Any(item => BackupActions.Contains(item.Work.Action));
 
-    private static async Task<IEnumerable<VarName>> UsedByAsync(Reading reading, CancellationToken cancel)
+    private static async Task<IEnumerable<VarName>> UsedByAsync(ConfigurationLoader reading, CancellationToken cancel)
     {
         await reading.ValuesAsync(cancel);
-        foreach (var file in reading.Order.Spec.Files)
+        foreach (var file in reading.Assignment.Spec.Files)
         {
             // The instance's own node reports template errors. Secrets that were used before the error still count.
             await ((Task)reading.RenderAsync(file, cancel)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

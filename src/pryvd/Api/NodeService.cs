@@ -27,15 +27,15 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         writes.Register<CommissionNodeRequest>(
             CommissionMethod, "node commission", request => request.RequestId, (request, envelope) =>
             {
-                Refuse(Operating.Problem(request.Tags, State.Nodes.FindLiving(request.Name)));
+                ThrowIfInvalid(OperatePermission.Validate(request.Tags, State.Nodes.FindActive(request.Name)));
                 Managers.RequireEnough(State, request.Name, tags => tags.With(TagSet.From(request.Tags)));
                 envelope.CommissionNode = Command(request);
-                SealedWrites.Keep(host, envelope.CommissionNode.Vars);
+                SealedWrites.SealIfSecret(host, envelope.CommissionNode.Vars);
             });
         writes.Register<TagNodeRequest>(
             TagMethod, "node tag", request => request.RequestId, (request, envelope) =>
             {
-                Refuse(Operating.Problem(request.Set, State.Nodes.Find(request.Node)));
+                ThrowIfInvalid(OperatePermission.Validate(request.Set, State.Nodes.Find(request.Node)));
                 Managers.RequireEnough(State, request.Node, tags => tags.Without(request.Remove).With(TagSet.From(request.Set)));
                 envelope.ChangeNodeTags = Command(request);
             });
@@ -48,10 +48,10 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
 
     public override async Task<ListNodesReply> ListNodes(ListNodesRequest request, ServerCallContext context)
     {
-        var (view, info) = await reads.BeginAsync(request.Mode, context);
-        var reply = new ListNodesReply { Nodes = { view.State.Nodes.Living.Select(node => NodeMessages.Of(view.State, node)) }, Info = info };
-        var machines = view.State.Machines.Select(found => NodeMessages.Of(found.Source, found.Machine, view.State)).Where(machine => !machine.Joined || machine.MissingSinceMs > 0).ToList();
-        reply.Machines.AddRange(ReplySize.Fitting(machines, machine => machine.CalculateSize(), reply.CalculateSize()));
+        var (view, info) = await reads.GetViewAsync(request.Mode, context);
+        var reply = new ListNodesReply { Nodes = { view.State.Nodes.Active.Select(node => NodeMessages.ToProto(view.State, node)) }, Info = info };
+        var machines = view.State.Machines.Select(found => NodeMessages.ToProto(found.Source, found.Machine, view.State)).Where(machine => !machine.Joined || machine.MissingSinceMs > 0).ToList();
+        reply.Machines.AddRange(ReplySize.TakeFitting(machines, machine => machine.CalculateSize(), reply.CalculateSize()));
         reply.MoreMachines = machines.Count - reply.Machines.Count;
         reply.Notices.AddRange(UpgradeNotices.Versions(view.State));
         return reply;
@@ -60,15 +60,15 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
     public override async Task<GetNodeReply> GetNode(GetNodeRequest request, ServerCallContext context)
     {
         RequireName(request.Node);
-        var (view, info) = await reads.BeginAsync(request.Mode, context);
+        var (view, info) = await reads.GetViewAsync(request.Mode, context);
         var node = view.State.Nodes.Find(request.Node)
             ?? throw Errors.NotFound(view.State.FindMachine(request.Node) is var (source, _)
                 ? $"{request.Node} is not a node yet, only a machine that source {source.Name} lists. It becomes a node when it joins with a token: see 'pryvd join --help'."
                 : $"There is no node '{request.Node}'; 'pryvd node list' shows those that exist.");
-        var history = view.NodeHistory(node.Id).Select(NodeMessages.Of);
+        var history = view.NodeHistory(node.Id).Select(NodeMessages.ToProto);
         var lastCopies = CopyPolicy.LastCopiesOn(view.State, node.Id);
         var warning = lastCopies.Count == 0 ? "" : LastCopy.Warning(node.Name, lastCopies);
-        return new GetNodeReply { Node = NodeMessages.Of(view.State, node), History = { history }, Info = info, LastCopiesWarning = warning };
+        return new GetNodeReply { Node = NodeMessages.ToProto(view.State, node), History = { history }, Info = info, LastCopiesWarning = warning };
     }
 
     public override Task<WriteReply> CommissionNode(CommissionNodeRequest request, ServerCallContext context)
@@ -106,7 +106,7 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
     private static CommissionNode Command(CommissionNodeRequest request)
     {
         RequireName(request.Name);
-        Refuse(NodeRecords.GroupProblem(request.Group) ?? TagSet.From(request.Tags).Problem() ?? Duties.Problem(request.Tags));
+        ThrowIfInvalid(NodeRecords.ValidateGroup(request.Group) ?? TagSet.From(request.Tags).Validate() ?? Duties.Validate(request.Tags));
         return new CommissionNode
         {
             Name = request.Name,
@@ -119,8 +119,8 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
     private static ChangeNodeTags Command(TagNodeRequest request)
     {
         RequireName(request.Node);
-        Refuse(request.Set.Count + request.Remove.Count == 0 ? "There is no tag to set or remove; give at least one." : null);
-        Refuse(TagSet.From(request.Set).Problem() ?? Duties.Problem(request.Set));
+        ThrowIfInvalid(request.Set.Count + request.Remove.Count == 0 ? "There is no tag to set or remove; give at least one." : null);
+        ThrowIfInvalid(TagSet.From(request.Set).Validate() ?? Duties.Validate(request.Set));
         return new ChangeNodeTags { Node = request.Node, Set = { request.Set }, Remove = { request.Remove } };
     }
 
@@ -128,14 +128,14 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
     private void Operate(OperateNodeRequest request, CommandEnvelope envelope)
     {
         var state = State;
-        if (request.Action == NodeActions.Drain && CommandVersions.Behind(state, CommandVersions.Second) is null && state.Nodes.Find(request.Node) is { IsGone: false } node)
+        if (request.Action == NodeActions.Drain && CommandVersions.FindNodeBehind(state, CommandVersions.Second) is null && state.Nodes.Find(request.Node) is { IsRemoved: false } node)
         {
             if (!request.AcceptLoss)
             {
                 LastCopyCheck.RequireDrainable(state, request.Node);
             }
 
-            envelope.PutJob = JobRecords.Of(JobRules.Start(DrainJob.Of(node, request.AcceptLoss), new StepInput { State = state }));
+            envelope.PutJob = JobRecords.ToProto(JobRules.Start(DrainJob.Create(node, request.AcceptLoss), new StepInput { State = state }));
             envelope.PutJob.Repeatable = true;
         }
         else
@@ -147,21 +147,21 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
     private static OperateNode Command(OperateNodeRequest request)
     {
         RequireName(request.Node);
-        Refuse(NodeActions.All.Contains(request.Action)
+        ThrowIfInvalid(NodeActions.All.Contains(request.Action)
             ? null
             : $"'{Clip.To(request.Action, 32)}' is not a valid node action; use one of {string.Join(", ", NodeActions.All)}.");
         return new OperateNode { Node = request.Node, Action = request.Action };
     }
 
-    private static void RequireName(string name) => Refuse(Names.IsName(name)
+    private static void RequireName(string name) => ThrowIfInvalid(Names.IsName(name)
         ? null
         : $"'{Clip.To(name, Names.MaxName)}' is not a valid node name; use letters, digits and ._- (at most {Names.MaxName}).");
 
-    private static void Refuse(string? problem)
+    private static void ThrowIfInvalid(string? error)
     {
-        if (problem is not null)
+        if (error is not null)
         {
-            throw Errors.Invalid(problem);
+            throw Errors.Invalid(error);
         }
     }
 }

@@ -15,40 +15,40 @@ namespace Pryvd.Api;
 /// <summary>Builds the status reply from local knowledge, without waiting for other nodes.</summary>
 internal static class NodeStatus
 {
-    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxLeaderSilence = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Longer than for members, because each upstream reports its own age once a second and an observer may be several hops from
     /// the leader.
     /// </summary>
-    private static readonly TimeSpan FreshHere = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxLeaderSilenceOnObserver = TimeSpan.FromSeconds(5);
 
     private static readonly int[] ElectionSteps = [500, 1_000, 2_000, 5_000, 10_000, (int)SettingRule.ElectionMs.Maximum];
 
-    public static StatusReply Of(NodeHost host)
+    public static StatusReply Create(NodeHost host)
     {
-        var reply = Facts(host);
-        var notices = NoticeList.Shown(Notices(host, reply));
+        var reply = BaseStatus(host);
+        var notices = NoticeList.Limit(Notices(host, reply));
         reply.Notices.AddRange(notices.Select(notice => notice.Text));
         reply.Outages.AddRange(notices.Where(notice => notice.IsOutage).Select(notice => notice.Text));
-        reply.Needs.AddRange(notices.Select(notice => new Need { Code = notice.Code.Name, Kind = notice.Kind.Word(), Subject = notice.Subject, Text = notice.Text, Outage = notice.IsOutage, Passing = notice.IsPassing }));
+        reply.Needs.AddRange(notices.Select(notice => new Need { Code = notice.Code.Name, Kind = notice.Kind.Word(), Subject = notice.Subject, Text = notice.Text, Outage = notice.IsOutage, Passing = notice.IsTransient }));
         return reply;
     }
 
     /// <summary>Returns all notices, without the limit that the status reply applies.</summary>
-    public static IReadOnlyList<Notice> Notices(NodeHost host) => [.. Notices(host, Facts(host))];
+    public static IReadOnlyList<Notice> Notices(NodeHost host) => [.. Notices(host, BaseStatus(host))];
 
     private static IEnumerable<Notice> Notices(NodeHost host, StatusReply reply) => host.Session is not { } session ? []
-        : TroubleNotices.Of(session.Store.Read().State, new NodeId(session.NodeId), host.Trouble).Concat(host.Standing == NodeStanding.Running ? NodeNotices.Of(session, reply) : []);
+        : NodeConditionNotices.Collect(session.Store.Read().State, new NodeId(session.NodeId), host.Condition).Concat(host.Phase == NodePhase.Running ? NodeNotices.Collect(session, reply) : []);
 
-    private static StatusReply Facts(NodeHost host)
+    private static StatusReply BaseStatus(NodeHost host)
     {
         var reply = new StatusReply
         {
-            State = host.Standing.ToString().ToLowerInvariant(),
+            State = host.Phase.ToString().ToLowerInvariant(),
             Node = host.Options.Name,
-            Version = NodeFacts.Version,
-            Problem = host.Problem,
+            Version = LocalNodeInfo.Version,
+            Problem = host.Error,
             Info = new ReadInfo { Stale = true, AgeMs = -1 },
             DataFolder = Path.GetFullPath(host.Folder.Path),
             ContainerEngine = new NodeImages(host.Options.ContainerEngine).Engine.Path,
@@ -61,7 +61,7 @@ internal static class NodeStatus
 
         if (host.Session is { } session)
         {
-            Fill(reply, session, host.Standing == NodeStanding.Running, host.Trouble);
+            Fill(reply, session, host.Phase == NodePhase.Running, host.Condition);
         }
 
         return reply;
@@ -73,20 +73,20 @@ internal static class NodeStatus
         return session.Configuration.All.Select(m => MemberOf(m, session, state)).OrderBy(m => m.Name, StringComparer.Ordinal);
     }
 
-    private static void Fill(StatusReply reply, ClusterSession session, bool runs, NodeTrouble? trouble)
+    private static void Fill(StatusReply reply, ClusterSession session, bool isRunning, NodeCondition? condition)
     {
         var state = session.Store.Read().State;
         reply.Role = RoleOf(session);
-        reply.Leader = runs ? LeaderOf(session) : "";
+        reply.Leader = isRunning ? LeaderOf(session) : "";
         reply.Term = session.Term.Value;
-        reply.Quorum = runs && HasQuorum(session);
-        reply.Denial = runs && !reply.Quorum ? session.Notices.Denial ?? "" : "";
-        reply.WaitsFor = runs && !reply.Quorum ? Members(state, session).Select(node => node.Trouble).Prepend(trouble).FirstOrDefault(said => said is { KeepsFromLeading: true })?.Text ?? "" : "";
+        reply.Quorum = isRunning && HasQuorum(session);
+        reply.Denial = isRunning && !reply.Quorum ? session.Notices.Denial ?? "" : "";
+        reply.WaitsFor = isRunning && !reply.Quorum ? Members(state, session).Select(node => node.Condition).Prepend(condition).FirstOrDefault(reported => reported is { PreventsLeading: true })?.Text ?? "" : "";
         (reply.CommitIndex, reply.AppliedIndex) = (session.Commit.Value, session.Store.Applied.Value);
         reply.Epoch = session.Epoch.Value;
         reply.ClusterVersion = state.Cluster?.ClusterVersion ?? 0;
         reply.Members.AddRange(Members(session));
-        reply.Observers = state.Nodes.Living.Count(n => n.Member.IsNone);
+        reply.Observers = state.Nodes.Active.Count(n => n.Member.IsNone);
         reply.Upstream = UpstreamOf(session);
         reply.Info.AppliedIndex = session.Store.Applied.Value;
         reply.Info.AgeMs = (long?)session.Age?.TotalMilliseconds ?? -1;
@@ -97,9 +97,9 @@ internal static class NodeStatus
     private static string BackupsOf(ClusterState state)
     {
         var all = BackupJob.Everything(state).ToList();
-        if (BackupSettings.Of(state.Vars).To.Length > 0)
+        if (BackupSettings.From(state.Vars).To.Length > 0)
         {
-            return Schedule.Summary(state, all);
+            return BackupSchedule.Summary(state, all);
         }
 
         return all.Count > 1 ? "NONE; 'pryvd backup setup PLACE' saves all data each night" : "";
@@ -132,7 +132,7 @@ internal static class NodeStatus
 
     /// <summary>A leader checks its quorum itself. Other nodes judge by how recently they heard from the leader.</summary>
     public static bool HasQuorum(ClusterSession session) =>
-        session.Leads || (session.Leader is not null && session.LeaderSilence < (session is ObserverSession ? FreshHere : Fresh));
+        session.Leads || (session.Leader is not null && session.LeaderSilence < (session is ObserverSession ? MaxLeaderSilenceOnObserver : MaxLeaderSilence));
 
     private static Pryv.V1.Member MemberOf(Member member, ClusterSession session, ClusterState state)
     {
@@ -154,7 +154,7 @@ internal static class NodeStatus
             Version = node is null ? "" : CommandVersions.ReleaseOf(node),
 
             // A follower sends nothing to other followers, so it would not notice that they have recovered.
-            Problem = session.Leads || !HasQuorum(session) ? session.Notices.Of(member.Node) : "",
+            Problem = session.Leads || !HasQuorum(session) ? session.Notices.ReasonFor(member.Node) : "",
         };
     }
 
@@ -177,8 +177,8 @@ internal static class NodeStatus
     /// Recommends an election timeout of ten times the replication latency, rounded up to one of a few steps so that the advice
     /// is stable.
     /// </summary>
-    /// <param name="presentMs">The current timeout, which is returned if it is sufficient.</param>
+    /// <param name="currentMs">The current timeout, which is returned if it is sufficient.</param>
     /// <param name="entryMs">The sustained 99th percentile of one round trip plus one flush.</param>
-    internal static int RecommendedElection(int presentMs, double entryMs) =>
-        10 * entryMs <= presentMs ? presentMs : ElectionSteps.FirstOrDefault(step => step > presentMs && step >= 10 * entryMs, ElectionSteps[^1]);
+    internal static int RecommendedElection(int currentMs, double entryMs) =>
+        10 * entryMs <= currentMs ? currentMs : ElectionSteps.FirstOrDefault(step => step > currentMs && step >= 10 * entryMs, ElectionSteps[^1]);
 }

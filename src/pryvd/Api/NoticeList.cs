@@ -5,25 +5,25 @@ namespace Pryvd.Api;
 /// <summary>Shortens the notice list for display to the first few of each kind, followed by a count of the rest.</summary>
 internal static class NoticeList
 {
-    private const int Most = 10;
+    private const int MaxPerKind = 10;
 
-    public static IReadOnlyList<Notice> Shown(IEnumerable<Notice> notices)
+    public static IReadOnlyList<Notice> Limit(IEnumerable<Notice> notices)
     {
         var all = notices.DistinctBy(notice => notice.Text).ToList();
-        var groups = all.GroupBy(notice => (notice.Kind, notice.IsOutage)).ToDictionary(group => group.Key, group => Chosen([.. group]));
+        var groups = all.GroupBy(notice => (notice.Kind, notice.IsOutage)).ToDictionary(group => group.Key, group => Choose([.. group]));
         var shown = new List<Notice>();
         foreach (var notice in all)
         {
-            var (chosen, left) = groups[(notice.Kind, notice.IsOutage)];
+            var (chosen, omitted) = groups[(notice.Kind, notice.IsOutage)];
             if (!chosen.Contains(notice))
             {
                 continue;
             }
 
             shown.Add(notice);
-            if (left > 0 && notice == chosen[^1])
+            if (omitted > 0 && notice == chosen[^1])
             {
-                shown.Add(notice with { Subject = "", Text = More(notice.Kind, left) });
+                shown.Add(notice with { Subject = "", Text = More(notice.Kind, omitted) });
             }
         }
 
@@ -34,9 +34,9 @@ internal static class NoticeList
     /// Takes the first notice of every component before the second of any, so that a component with many instances does not hide
     /// the others.
     /// </summary>
-    private static (List<Notice> Chosen, int Left) Chosen(List<Notice> same)
+    private static (List<Notice> Chosen, int Left) Choose(List<Notice> same)
     {
-        var first = same.GroupBy(notice => notice.Topic).SelectMany(topic => topic.Index()).OrderBy(item => item.Index).Take(Most).Select(item => item.Item).ToHashSet();
+        var first = same.GroupBy(notice => notice.Topic).SelectMany(topic => topic.Index()).OrderBy(item => item.Index).Take(MaxPerKind).Select(item => item.Item).ToHashSet();
         return (same.FindAll(first.Contains), same.Count - first.Count);
     }
 

@@ -12,7 +12,7 @@ namespace Pryvd.Api;
 /// <summary>Lets operators inspect and manage the Raft group.</summary>
 internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.Raft.RaftBase
 {
-    private static readonly TimeSpan TransferPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(5);
 
     public void Register(LeaderCalls calls) =>
         calls.Register<TransferRequest, TransferReply>("/pryv.v1.Raft/Transfer", (request, _, cancel) => TransferAsync(request, cancel));
@@ -30,10 +30,10 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
     }
 
     public override Task<TransferReply> Transfer(TransferRequest request, ServerCallContext context) =>
-        leader.CallAsync<TransferReply>(request, context, Caller.Of(context, host.RequireSession().NodeName));
+        leader.CallAsync<TransferReply>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
 
     public override Task<WriteReply> RemoveMember(RemoveMemberRequest request, ServerCallContext context) =>
-        leader.CallAsync<WriteReply>(request, context, Caller.Of(context, host.RequireSession().NodeName));
+        leader.CallAsync<WriteReply>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
 
     public override async Task<GetDigestReply> GetDigest(GetDigestRequest request, ServerCallContext context)
     {
@@ -47,9 +47,9 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
     {
         var session = (host.Session ?? throw Errors.NotInCluster()) as MemberSession
             ?? throw Errors.Conflict("This node is an observer and has no log to recover from; recover on a voter, see 'pryvd raft peers'.");
-        if (host.Standing != NodeStanding.Running)
+        if (host.Phase != NodePhase.Running)
         {
-            throw Errors.Conflict($"This node's state cannot be used for recovery: {host.Problem}");
+            throw Errors.Conflict($"This node's state cannot be used for recovery: {host.Error}");
         }
 
         if (!await RecoverFlow.IsLeaderlessAsync(session, context.CancellationToken))
@@ -81,8 +81,8 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
             default: break;
         }
 
-        var giveUp = Deadline.In(TransferPatience);
-        while ((session.Runner.Status.IsTransferring || session.Runner.Status.Leader.IsNone) && !giveUp.IsOver)
+        var deadline = Deadline.In(TransferTimeout);
+        while ((session.Runner.Status.IsTransferring || session.Runner.Status.Leader.IsNone) && !deadline.IsExpired)
         {
             await Task.Delay(5, cancel);
         }

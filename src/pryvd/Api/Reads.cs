@@ -14,11 +14,11 @@ namespace Pryvd.Api;
 /// </summary>
 public sealed class Reads(NodeHost host)
 {
-    private static readonly TimeSpan DefaultPatience = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Returns the state to answer from, with its applied index and age.</summary>
-    public async Task<(ReadView View, ReadInfo Info)> BeginAsync(ReadMode? mode, ServerCallContext context)
+    public async Task<(ReadView View, ReadInfo Info)> GetViewAsync(ReadMode? mode, ServerCallContext context)
     {
         if (mode?.Stale == true)
         {
@@ -41,12 +41,12 @@ public sealed class Reads(NodeHost host)
     /// <summary>Waits until this node has applied every write that was acknowledged before the call.</summary>
     public static async Task ConfirmAsync(ClusterSession session, ServerCallContext context)
     {
-        var giveUp = Deadline.Of(context.Deadline, 2 * Pause, DefaultPatience);
+        var deadline = Deadline.FromCall(context.Deadline, 2 * RetryDelay, DefaultTimeout);
         while (true)
         {
             try
             {
-                if (await session.ReadIndexAsync().WaitAsync(giveUp.Left, context.CancellationToken) is not null)
+                if (await session.ReadIndexAsync().WaitAsync(deadline.Remaining, context.CancellationToken) is not null)
                 {
                     return;
                 }
@@ -56,12 +56,12 @@ public sealed class Reads(NodeHost host)
                 throw Unconfirmed(session);
             }
 
-            if (Pause >= giveUp.Left)
+            if (RetryDelay >= deadline.Remaining)
             {
                 throw Unconfirmed(session);
             }
 
-            await Task.Delay(Pause, context.CancellationToken);
+            await Task.Delay(RetryDelay, context.CancellationToken);
         }
     }
 

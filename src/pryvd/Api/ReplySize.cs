@@ -13,11 +13,11 @@ internal static class ReplySize
     private const int ItemOverhead = 8;
 
     /// <summary>Returns the leading items that fit into one reply. The first item is always included.</summary>
-    /// <param name="taken">Bytes that the reply already contains.</param>
-    public static List<T> Fitting<T>(IEnumerable<T> items, Func<T, int> bytesOf, long taken = 0)
+    /// <param name="usedBytes">Bytes that the reply already contains.</param>
+    public static List<T> TakeFitting<T>(IEnumerable<T> items, Func<T, int> bytesOf, long usedBytes = 0)
     {
         var fitting = new List<T>();
-        var total = taken;
+        var total = usedBytes;
         foreach (var item in items)
         {
             total += bytesOf(item) + ItemOverhead;
@@ -43,11 +43,11 @@ internal static class ReplySize
     }
 
     /// <summary>Validates a requested page size. Zero selects the default.</summary>
-    public static int Limit(int asked, int otherwise, int most, string field) => asked switch
+    public static int Limit(int requested, int defaultLimit, int max, string field) => requested switch
     {
-        0 => otherwise,
-        < 0 => throw Errors.Invalid($"{field} is {asked}; give a number from 1 to {most}, or none."),
-        _ when asked > most => throw Errors.Invalid($"{field} is {asked}, but at most {most} are returned at a time; request the rest in further calls."),
-        _ => asked,
+        0 => defaultLimit,
+        < 0 => throw Errors.Invalid($"{field} is {requested}; give a number from 1 to {max}, or none."),
+        _ when requested > max => throw Errors.Invalid($"{field} is {requested}, but at most {max} are returned at a time; request the rest in further calls."),
+        _ => requested,
     };
 }

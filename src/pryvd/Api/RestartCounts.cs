@@ -10,7 +10,7 @@ namespace Pryvd.Api;
 internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
 {
     private const string Method = "/pryv.v1.Components/GetRestarts";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Returns an empty reply for a stale read or if the leader does not respond, because the rest of the reply does not depend
@@ -25,9 +25,9 @@ internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
 
         try
         {
-            var until = DateTime.UtcNow + Patience;
+            var until = DateTime.UtcNow + LeaderTimeout;
             return await leader.CallAsync<GetRestartsReply>(
-                Method, new GetRestartsRequest(), Caller.Of(context, host.RequireSession().NodeName), until < context.Deadline ? until : context.Deadline, context.CancellationToken);
+                Method, new GetRestartsRequest(), Caller.Identify(context, host.RequireSession().NodeName), until < context.Deadline ? until : context.Deadline, context.CancellationToken);
         }
         catch (RpcException) when (!context.CancellationToken.IsCancellationRequested)
         {
@@ -36,12 +36,12 @@ internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
         }
     }
 
-    public static Component Add(Component component, GetRestartsReply known)
+    public static Component Add(Component component, GetRestartsReply reported)
     {
         foreach (var instance in component.Instances)
         {
-            instance.Restarts = known.Instances.TryGetValue(instance.Id, out var restarts) ? restarts : null;
-            instance.Standby = known.Standbys.TryGetValue(instance.Id, out var standby) ? standby : instance.Standby;
+            instance.Restarts = reported.Instances.TryGetValue(instance.Id, out var restarts) ? restarts : null;
+            instance.Standby = reported.Standbys.TryGetValue(instance.Id, out var standby) ? standby : instance.Standby;
         }
 
         return component;

@@ -14,14 +14,14 @@ namespace Pryvd.Api;
 internal sealed class RouteService(NodeHost host, Watches watches) : Routes.RoutesBase
 {
     /// <summary>Maximum number of proxy nodes that one call queries.</summary>
-    private const int MostProxies = 100;
+    private const int MaxProxies = 100;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
 
     public override Task<ListRoutesReply> ListRoutes(ListRoutesRequest request, ServerCallContext context)
     {
         var view = host.RequireStore().Read();
-        var reply = Reply(view, RouteTable.Of(view.State));
+        var reply = Reply(view, RouteTable.Build(view.State));
         ReplySize.Require(reply.CalculateSize(), "The table of routes", "use WatchRoutes with a client that accepts larger messages");
         return Task.FromResult(reply);
     }
@@ -33,9 +33,9 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
     {
         var session = host.RequireSession();
         var state = session.Store.Read().State;
-        var nodes = state.Running.Assignments.All.Where(held => held.Spec.Traffic.Length > 0).Select(held => held.Node).Distinct().Select(state.Nodes.Find).OfType<Model.Node>().ToList();
+        var nodes = state.Running.Assignments.All.Where(assignment => assignment.Spec.Traffic.Length > 0).Select(assignment => assignment.Node).Distinct().Select(state.Nodes.Find).OfType<Model.Node>().ToList();
         var reply = new GetTrafficReply();
-        foreach (var (node, traffic) in await Task.WhenAll(nodes.Select((node, position) => TrafficOfAsync(session, node, position < MostProxies, context))))
+        foreach (var (node, traffic) in await Task.WhenAll(nodes.Select((node, position) => TrafficOfAsync(session, node, position < MaxProxies, context))))
         {
             reply.Traffic.AddRange(traffic ?? []);
             reply.Missing.AddRange(traffic is null ? [node.Name] : Array.Empty<string>());
@@ -44,7 +44,7 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
         return reply;
     }
 
-    private async Task<(Model.Node Node, IEnumerable<HostTraffic>? Traffic)> TrafficOfAsync(ClusterSession session, Model.Node node, bool isAsked, ServerCallContext context)
+    private async Task<(Model.Node Node, IEnumerable<HostTraffic>? Traffic)> TrafficOfAsync(ClusterSession session, Model.Node node, bool shouldQuery, ServerCallContext context)
     {
         if (node.Id.Value == session.NodeId)
         {
@@ -53,8 +53,8 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
 
         try
         {
-            return (node, !isAsked ? null : (await session.Channels.Client(node.Id.Value, node.Address)
-                .ReadTrafficAsync(new GetTrafficRequest(), deadline: DateTime.UtcNow + Patience, cancellationToken: context.CancellationToken).ResponseAsync).Traffic);
+            return (node, !shouldQuery ? null : (await session.Channels.Client(node.Id.Value, node.Address)
+                .ReadTrafficAsync(new GetTrafficRequest(), deadline: DateTime.UtcNow + QueryTimeout, cancellationToken: context.CancellationToken).ResponseAsync).Traffic);
         }
         catch (RpcException)
         {
@@ -62,24 +62,24 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
         }
     }
 
-    private static async Task FollowAsync(ClusterSession session, PatientWriter<ListRoutesReply> writer, ServerCallContext context)
+    private static async Task FollowAsync(ClusterSession session, TimeoutStreamWriter<ListRoutesReply> writer, ServerCallContext context)
     {
         await context.WriteResponseHeadersAsync([]);
-        var (seen, told) = ((ClusterState?)null, (IReadOnlyList<Route>)[]);
+        var (lastState, lastSent) = ((ClusterState?)null, (IReadOnlyList<Route>)[]);
         await foreach (var view in EventFeed.StatesAsync(session, context.CancellationToken))
         {
-            if (seen is not null && IsSame(seen, view.State))
+            if (lastState is not null && IsSame(lastState, view.State))
             {
                 continue;
             }
 
-            var table = RouteTable.Of(view.State);
-            if (seen is null || !table.SequenceEqual(told))
+            var table = RouteTable.Build(view.State);
+            if (lastState is null || !table.SequenceEqual(lastSent))
             {
                 await writer.WriteAsync(Reply(view, table), "");
             }
 
-            (seen, told) = (view.State, table);
+            (lastState, lastSent) = (view.State, table);
         }
     }
 
@@ -88,5 +88,5 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
         ReferenceEquals(before.Running, after.Running) && ReferenceEquals(before.Nodes, after.Nodes);
 
     private static ListRoutesReply Reply(ReadView view, IReadOnlyList<Route> table) =>
-        new() { Routes = { table.Select(ComponentMessages.Of) }, AppliedIndex = view.Position.Index.Value };
+        new() { Routes = { table.Select(ComponentMessages.ToProto) }, AppliedIndex = view.Position.Index.Value };
 }

@@ -18,19 +18,19 @@ namespace Pryvd.Api;
 /// </summary>
 internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
 {
-    private readonly SecretOpening _opening = new(host, leader);
+    private readonly SecretDecryptor _decryptor = new(host, leader);
 
-    public void Register() => leader.Register<OpenSecretsRequest, OpenSecretsReply>(SecretOpening.Method, OpenForNodeAsync);
+    public void Register() => leader.Register<OpenSecretsRequest, OpenSecretsReply>(SecretDecryptor.Method, OpenForNodeAsync);
 
     /// <summary>Prepares a write for proposal on the leader. An existing secret stays encrypted unless the request asks for plain text.</summary>
-    public VarWrite Sealed(VarWrite write, VarAssignment asked)
+    public VarWrite Sealed(VarWrite write, VarAssignment requested)
     {
-        if (asked.Secret || ReceiverSetting.IsKey(write.Key))
+        if (requested.Secret || ReceiverSetting.IsKey(write.Key))
         {
             return SealedWrites.Seal(host, write);
         }
 
-        return asked.Plain ? write : SealedWrites.Keep(host, host.RequireStore().Read(), write);
+        return requested.Plain ? write : SealedWrites.SealIfSecret(host, host.RequireStore().Read(), write);
     }
 
     /// <summary>
@@ -38,14 +38,14 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
     /// </summary>
     public async Task<string> OpenAsync(ExtraVar item, ServerCallContext context) => !item.IsSecret
         ? item.Json
-        : (await _opening.OpenAsync([item], Caller.Of(context, host.RequireSession().NodeName), context.Deadline, context.CancellationToken))[0];
+        : (await _decryptor.OpenAsync([item], Caller.Identify(context, host.RequireSession().NodeName), context.Deadline, context.CancellationToken))[0];
 
     /// <summary>
     /// Converts variables to API messages. Secrets are revealed only on request, and each reveal is written to the audit log.
     /// </summary>
     public async Task<IReadOnlyList<Var>> ShowAsync(IReadOnlyList<ExtraVar> items, bool reveal, ServerCallContext context)
     {
-        var messages = items.Select(VarMessages.Of).ToList();
+        var messages = items.Select(VarMessages.ToProto).ToList();
         var secret = Enumerable.Range(0, items.Count).Where(i => reveal && items[i].IsSecret).ToList();
         var masked = Enumerable.Range(0, items.Count).Where(i => reveal && BackupSettings.HasPassword(items[i].Name.Key, items[i].Json)).ToList();
         if (secret.Count + masked.Count == 0)
@@ -53,8 +53,8 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
             return messages;
         }
 
-        var caller = Caller.Of(context, host.RequireSession().NodeName);
-        var values = await _opening.OpenAsync(secret.ConvertAll(i => items[i]), caller, context.Deadline, context.CancellationToken);
+        var caller = Caller.Identify(context, host.RequireSession().NodeName);
+        var values = await _decryptor.OpenAsync(secret.ConvertAll(i => items[i]), caller, context.Deadline, context.CancellationToken);
         foreach (var (i, value) in secret.Zip(values).Concat(masked.Select(i => (i, items[i].Json))))
         {
             audit.Revealed(caller, items[i].Name);
@@ -69,36 +69,36 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
     {
         var session = host.RequireSession();
         var state = session.Store.Read().State;
-        var node = state.Nodes.FindLiving(actor.Node)
+        var node = state.Nodes.FindActive(actor.Node)
             ?? throw Errors.NotFound($"Cannot decrypt secrets for node {actor.Node}: the node does not exist.");
         if (!node.MayOperate())
         {
-            await new NodeSecrets(state, node, OpenHereAsync).RequireAsync(request.Vars.Select(item => VarRequests.Name(item.Scope, item.Key)), cancel);
+            await new NodeSecrets(state, node, OpenLocallyAsync).RequireAsync(request.Vars.Select(item => VarRequests.Name(item.Scope, item.Key)), cancel);
         }
 
         var receiver = new CertifiedName(session.Identity.Cluster.ClusterId, node.Id.Value);
-        using var custody = Custody.Require(host);
-        using var sealing = new ClusterSealing(custody.SealingKey);
+        using var keys = ClusterKeyLoader.Require(host);
+        using var sealing = new ClusterSealer(keys.SealingKey);
         var reply = new OpenSecretsReply();
         foreach (var item in request.Vars)
         {
             var name = VarRequests.Name(item.Scope, item.Key);
-            reply.Sealed.Add(SecretOpening.Guarded(name, () => Reseal(sealing, item, node, SecretOpening.ForNode(receiver, name))));
+            reply.Sealed.Add(SecretDecryptor.WrapErrors(name, () => Reseal(sealing, item, node, SecretDecryptor.ForNode(receiver, name))));
             audit.Revealed(actor, name);
         }
 
         return reply;
     }
 
-    private Task<IReadOnlyList<string>> OpenHereAsync(IReadOnlyList<ExtraVar> items, CancellationToken cancel) =>
-        _opening.OpenAsync(items, new Actor(host.RequireSession().NodeName, -1, 0), DateTime.MaxValue, cancel);
+    private Task<IReadOnlyList<string>> OpenLocallyAsync(IReadOnlyList<ExtraVar> items, CancellationToken cancel) =>
+        _decryptor.OpenAsync(items, new Actor(host.RequireSession().NodeName, -1, 0), DateTime.MaxValue, cancel);
 
-    private static ByteString Reseal(ClusterSealing sealing, SealedVar item, Model.Node node, SealContext receiver)
+    private static ByteString Reseal(ClusterSealer sealing, SealedVar item, Model.Node node, SealContext receiver)
     {
         var plain = sealing.Open(item.Sealed.Span, SealContext.Variable(item.Scope, item.Key));
         try
         {
-            return ByteString.CopyFrom(Sealing.SealFor(node.SealingKey.Span, plain, receiver));
+            return ByteString.CopyFrom(PublicKeySealer.SealFor(node.SealingKey.Span, plain, receiver));
         }
         finally
         {

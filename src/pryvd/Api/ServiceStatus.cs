@@ -8,35 +8,35 @@ namespace Pryvd.Api;
 /// <summary>Keeps the status line in `systemctl status` up to date with this node's role, cluster and leader.</summary>
 internal sealed class ServiceStatus : IAsyncDisposable
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan UpdateInterval = TimeSpan.FromSeconds(1);
 
     private readonly ServiceManager _systemd;
     private readonly Func<string> _status;
     private readonly PeriodicTimer _timer;
     private readonly Task _running;
-    private string _said;
+    private string _lastStatus;
 
     private ServiceStatus(ServiceManager systemd, Func<string> status, TimeProvider clock)
     {
-        (_systemd, _status, _said) = (systemd, status, status());
-        _timer = new PeriodicTimer(Pause, clock);
-        systemd.Ready(_said);
+        (_systemd, _status, _lastStatus) = (systemd, status, status());
+        _timer = new PeriodicTimer(UpdateInterval, clock);
+        systemd.Ready(_lastStatus);
         _running = systemd.IsEnabled ? FollowAsync() : Task.CompletedTask;
     }
 
     /// <summary>Notifies systemd that the node is ready, and starts updating the status line.</summary>
-    public static ServiceStatus Begin(ServiceManager systemd, Func<string> status, TimeProvider clock) => new(systemd, status, clock);
+    public static ServiceStatus Start(ServiceManager systemd, Func<string> status, TimeProvider clock) => new(systemd, status, clock);
 
     /// <summary>Returns the status line. Never blocks.</summary>
-    public static string Of(NodeHost host)
+    public static string Describe(NodeHost host)
     {
         try
         {
-            return (host.Standing, host.Session) switch
+            return (host.Phase, host.Session) switch
             {
-                (NodeStanding.Running, { } session) => Running(session),
-                (NodeStanding.New, _) => "Not in a cluster: pryvd init creates one, pryvd join joins one" + Because(host),
-                (var standing, _) => standing + Because(host),
+                (NodePhase.Running, { } session) => Running(session),
+                (NodePhase.New, _) => "Not in a cluster: pryvd init creates one, pryvd join joins one" + ErrorSuffix(host),
+                (var phase, _) => phase + ErrorSuffix(host),
             };
         }
         catch (StoreException closed)
@@ -60,16 +60,16 @@ internal sealed class ServiceStatus : IAsyncDisposable
             + (leader.Length == 0 ? "no leader is known" : $"{leader} leads in term {session.Term.Value}");
     }
 
-    private static string Because(NodeHost host) => host.Problem.Length == 0 ? "" : $" ({host.Problem})";
+    private static string ErrorSuffix(NodeHost host) => host.Error.Length == 0 ? "" : $" ({host.Error})";
 
     private async Task FollowAsync()
     {
         while (await _timer.WaitForNextTickAsync())
         {
             var now = _status();
-            if (now != _said)
+            if (now != _lastStatus)
             {
-                _said = now;
+                _lastStatus = now;
                 _systemd.Status(now);
             }
         }

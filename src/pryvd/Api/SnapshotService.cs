@@ -14,7 +14,7 @@ internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Snaps
     private const int ChunkBytes = 256 << 10;
 
     // Limited because each snapshot needs a temporary file as large as the state.
-    private const int AtOnce = 2;
+    private const int MaxConcurrent = 2;
 
     private int _count;
 
@@ -23,16 +23,16 @@ internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Snaps
     {
         try
         {
-            if (Interlocked.Increment(ref _count) > AtOnce)
+            if (Interlocked.Increment(ref _count) > MaxConcurrent)
             {
                 throw new RpcException(new Status(
-                    StatusCode.ResourceExhausted, $"{AtOnce} snapshots are being saved from this node already; wait until one is done."));
+                    StatusCode.ResourceExhausted, $"{MaxConcurrent} snapshots are being saved from this node already; wait until one is done."));
             }
 
             var session = host.RequireSession();
             await Reads.ConfirmAsync(session, context);
             await using var file = await TakeAsync(session, context.CancellationToken);
-            await SendAsync(file, new PatientWriter<SnapshotChunk>(responseStream, limits.Patience, context), context.CancellationToken);
+            await SendAsync(file, new TimeoutStreamWriter<SnapshotChunk>(responseStream, limits.WriteTimeout, context), context.CancellationToken);
         }
         finally
         {
@@ -65,7 +65,7 @@ internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Snaps
         }
     }
 
-    private static async Task SendAsync(FileStream file, PatientWriter<SnapshotChunk> writer, CancellationToken cancel)
+    private static async Task SendAsync(FileStream file, TimeoutStreamWriter<SnapshotChunk> writer, CancellationToken cancel)
     {
         var buffer = new byte[ChunkBytes];
         var total = file.Length;

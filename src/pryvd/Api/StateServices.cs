@@ -18,9 +18,9 @@ internal sealed class StateServices
     private readonly SnapshotService _snapshots;
     private readonly ComponentService _components;
     private readonly RouteService _routes;
-    private readonly FigureService _figures;
+    private readonly MetricsService _metrics;
     private readonly LogService _logs;
-    private readonly ProgramService _programs;
+    private readonly ExecService _exec;
     private readonly JobService _jobs;
     private readonly UserService _users;
     private readonly BackupService _backups;
@@ -39,11 +39,11 @@ internal sealed class StateServices
         _vars = new VarService(reads, writes, watches, new Secrets(host, leader, Audit));
         _events = new EventService(reads, watches);
         _snapshots = new SnapshotService(host, bounds);
-        _components = new ComponentService(host, leader, reads, writes, watches, new FormerArtifacts(host, artifacts), Audit);
+        _components = new ComponentService(host, leader, reads, writes, watches, new RollbackArtifacts(host, artifacts), Audit);
         _routes = new RouteService(host, watches);
-        _figures = new FigureService(host);
+        _metrics = new MetricsService(host);
         _logs = new LogService(host, watches);
-        _programs = new ProgramService(host, Audit);
+        _exec = new ExecService(host, Audit);
         _jobs = new JobService(host, leader, reads, writes, watches, _logs);
         _users = new UserService(host, leader, reads, writes, watches);
         _backups = new BackupService(host, leader, writes);
@@ -69,7 +69,7 @@ internal sealed class StateServices
 
     public IServiceCollection AddTo(IServiceCollection services) => services
         .AddSingleton(_tokens).AddSingleton(_nodes).AddSingleton(_vars).AddSingleton(_events).AddSingleton(_snapshots)
-        .AddSingleton(_components).AddSingleton(_routes).AddSingleton(_figures).AddSingleton(_logs).AddSingleton(_programs).AddSingleton(_jobs).AddSingleton(_users).AddSingleton(_backups).AddSingleton(_receivers)
+        .AddSingleton(_components).AddSingleton(_routes).AddSingleton(_metrics).AddSingleton(_logs).AddSingleton(_exec).AddSingleton(_jobs).AddSingleton(_users).AddSingleton(_backups).AddSingleton(_receivers)
         .AddSingleton(_copies);
 
     public static void Map(IEndpointRouteBuilder app)
@@ -81,9 +81,9 @@ internal sealed class StateServices
         app.MapGrpcService<SnapshotService>();
         app.MapGrpcService<ComponentService>();
         app.MapGrpcService<RouteService>();
-        app.MapGrpcService<FigureService>();
+        app.MapGrpcService<MetricsService>();
         app.MapGrpcService<LogService>();
-        app.MapGrpcService<ProgramService>();
+        app.MapGrpcService<ExecService>();
         app.MapGrpcService<JobService>();
         app.MapGrpcService<UserService>();
         app.MapGrpcService<BackupService>();

@@ -16,7 +16,7 @@ internal sealed class StreamRelay(NodeHost host, AuditLog audit) : ProgramStream
     public override async Task Join(IAsyncStreamReader<StreamPiece> requestStream, IServerStreamWriter<StreamPiece> responseStream, ServerCallContext context)
     {
         var session = host.RequireSession();
-        if (Caller.Of(context, session.NodeName).Uid is not 0 and var uid && uid != Hosting.Libc.EffectiveUser())
+        if (Caller.Identify(context, session.NodeName).Uid is not 0 and var uid && uid != Hosting.Libc.EffectiveUser())
         {
             throw new RpcException(new Status(StatusCode.PermissionDenied, "Only root may connect to processes on other nodes."));
         }
@@ -26,25 +26,25 @@ internal sealed class StreamRelay(NodeHost host, AuditLog audit) : ProgramStream
             throw Errors.Invalid("The first message of a stream must be the opening request.");
         }
 
-        var node = session.Store.Read().State.Nodes.FindLiving(opening.Node) ?? throw Errors.NotFound($"There is no node '{Clip.To(opening.Node, Names.MaxName)}'.");
-        if (opening.What == UserMove.Given)
+        var node = session.Store.Read().State.Nodes.FindActive(opening.Node) ?? throw Errors.NotFound($"There is no node '{Clip.To(opening.Node, Names.MaxName)}'.");
+        if (opening.What == UserMove.ExportStream)
         {
-            audit.Given(Caller.Of(context, session.NodeName), opening.Replica);
+            audit.UserDataExported(Caller.Identify(context, session.NodeName), opening.Replica);
         }
 
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        using var call = session.Channels.Streams(node.Id.Value, node.Address).Join(cancellationToken: life.Token);
-        var sending = SendAsync(requestStream, call.RequestStream, life.Token);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        using var call = session.Channels.Streams(node.Id.Value, node.Address).Join(cancellationToken: lifetime.Token);
+        var sending = SendAsync(requestStream, call.RequestStream, lifetime.Token);
         try
         {
-            while (await call.ResponseStream.MoveNext(life.Token))
+            while (await call.ResponseStream.MoveNext(lifetime.Token))
             {
-                await responseStream.WriteAsync(call.ResponseStream.Current, life.Token);
+                await responseStream.WriteAsync(call.ResponseStream.Current, lifetime.Token);
             }
         }
         finally
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -20,9 +20,9 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
 {
     private const string CreateMethod = "/pryv.v1.Tokens/CreateToken";
     private const string RevokeMethod = "/pryv.v1.Tokens/RevokeToken";
-    private const long DefaultLifeSeconds = 24 * 3_600;
-    private const long ShortestLifeSeconds = 1;
-    private const long LongestLifeSeconds = Limits.TokenMaxLifeMs / 1_000;
+    private const long DefaultLifetimeSeconds = 24 * 3_600;
+    private const long MinLifetimeSeconds = 1;
+    private const long MaxLifetimeSeconds = Limits.TokenMaxLifeMs / 1_000;
 
     public void Register()
     {
@@ -34,15 +34,15 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
 
     public override Task<CreateTokenReply> CreateToken(CreateTokenRequest request, ServerCallContext context)
     {
-        var life = LifeOf(request);
-        return writes.SendAsync<CreateTokenReply>(request, $"token for role {RoleOf(request).Word()}, for {life.TotalSeconds} s", context);
+        var lifetime = LifetimeOf(request);
+        return writes.SendAsync<CreateTokenReply>(request, $"token for role {RoleOf(request).Word()}, for {lifetime.TotalSeconds} s", context);
     }
 
     public override async Task<ListTokensReply> ListTokens(ListTokensRequest request, ServerCallContext context)
     {
-        var (view, info) = await reads.BeginAsync(request.Mode, context);
+        var (view, info) = await reads.GetViewAsync(request.Mode, context);
         var now = host.RequireSession().Time.NowMs;
-        var tokens = view.State.Tokens.Values.OrderByDescending(token => token.Created).Select(token => Message(token, now));
+        var tokens = view.State.Tokens.Values.OrderByDescending(token => token.Created).Select(token => ToProto(token, now));
         return new ListTokensReply { Tokens = { tokens }, Info = info };
     }
 
@@ -63,7 +63,7 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
             Id = token.Id,
             Hash = ByteString.CopyFrom(token.Hash()),
             Role = RoleOf(request).Word(),
-            ExpiresMs = (session.Time.Now + LifeOf(request)).ToUnixTimeMilliseconds(),
+            ExpiresMs = (session.Time.Now + LifetimeOf(request)).ToUnixTimeMilliseconds(),
         };
         await writes.CommitAsync(envelope, cancel);
         return Reply(token, session);
@@ -71,8 +71,8 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
 
     private JoinToken Derive(ClusterSession session, string requestId)
     {
-        using var custody = Custody.Require(host);
-        return JoinToken.Derive(AuthorityFingerprint.Of(session.Identity.Authority), custody.SealingKey, requestId);
+        using var keys = ClusterKeyLoader.Require(host);
+        return JoinToken.Derive(AuthorityFingerprint.From(session.Identity.Authority), keys.SealingKey, requestId);
     }
 
     /// <summary>
@@ -95,18 +95,18 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
         };
     }
 
-    private static NodeRole RoleOf(CreateTokenRequest request) => Words.TryParseRole(request.Role, out var role)
+    private static NodeRole RoleOf(CreateTokenRequest request) => EnumNames.TryParseRole(request.Role, out var role)
         ? role
-        : throw Errors.Invalid(NodeRecords.RoleProblem(request.Role)!);
+        : throw Errors.Invalid(NodeRecords.ValidateRole(request.Role)!);
 
-    private static TimeSpan LifeOf(CreateTokenRequest request) => request.TtlSeconds switch
+    private static TimeSpan LifetimeOf(CreateTokenRequest request) => request.TtlSeconds switch
     {
-        0 => TimeSpan.FromSeconds(DefaultLifeSeconds),
-        >= ShortestLifeSeconds and <= LongestLifeSeconds => TimeSpan.FromSeconds(request.TtlSeconds),
+        0 => TimeSpan.FromSeconds(DefaultLifetimeSeconds),
+        >= MinLifetimeSeconds and <= MaxLifetimeSeconds => TimeSpan.FromSeconds(request.TtlSeconds),
         _ => throw Errors.Invalid($"A token lifetime of {request.TtlSeconds} s is not allowed; choose from one second to 30 days."),
     };
 
-    private static TokenInfo Message(Token token, long nowMs) => new()
+    private static TokenInfo ToProto(Token token, long nowMs) => new()
     {
         Id = token.Id,
         Role = token.Role.Word(),

@@ -15,17 +15,17 @@ internal sealed class UserFeed(StoredUsers users, string component) : Feed<UserC
     protected override string PositionOf(UserChange message) => message.Position;
 
     /// <summary>A user that changes during the listing is sent in its new state, and its events follow afterwards.</summary>
-    protected override IEnumerable<UserChange> Now(ReadView view)
+    protected override IEnumerable<UserChange> InitialItems(ReadView view)
     {
         var last = "";
         IReadOnlyList<Model.Users.User> page;
         do
         {
-            page = users.After(component, "", null, last, PageSize);
+            page = users.ListAfter(component, "", null, last, PageSize);
             foreach (var user in page)
             {
                 last = UserRow.Key(user.Component, user.Key);
-                yield return new UserChange { User = UserMessages.Of(user) };
+                yield return new UserChange { User = UserMessages.ToProto(user) };
             }
         }
         while (page.Count == PageSize);
@@ -36,7 +36,7 @@ internal sealed class UserFeed(StoredUsers users, string component) : Feed<UserC
     {
         foreach (var item in events)
         {
-            var changes = Of(item).ToList();
+            var changes = ChangesFor(item).ToList();
             for (var i = 0; i < changes.Count; i++)
             {
                 changes[i].Position = i == changes.Count - 1 ? item.Position.ToString() : "";
@@ -46,10 +46,10 @@ internal sealed class UserFeed(StoredUsers users, string component) : Feed<UserC
     }
 
     /// <summary>Skips users that changed again later, because that change has its own event.</summary>
-    private IEnumerable<UserChange> Of(Model.Event item)
+    private IEnumerable<UserChange> ChangesFor(Model.Event item)
     {
-        var isThere = !item.NewValue.IsEmpty;
-        var (instance, names) = UserEvent.Read(isThere ? item.New : item.Old);
+        var exists = !item.NewValue.IsEmpty;
+        var (instance, names) = UserEvent.Read(exists ? item.New : item.Old);
         if (component.Length > 0 && instance.Component != component)
         {
             yield break;
@@ -57,14 +57,14 @@ internal sealed class UserFeed(StoredUsers users, string component) : Feed<UserC
 
         foreach (var name in names)
         {
-            var user = users.At(instance.Component, UserName.KeyOf(name));
-            if (isThere ? user?.Changed == item.Position.Index : user is null)
+            var user = users.Get(instance.Component, UserName.KeyOf(name));
+            if (exists ? user?.Changed == item.Position.Index : user is null)
             {
-                yield return new UserChange { User = user is null ? Gone(instance, name, item) : UserMessages.Of(user), Removed = user is null };
+                yield return new UserChange { User = user is null ? RemovedUser(instance, name, item) : UserMessages.ToProto(user), Removed = user is null };
             }
         }
     }
 
-    private static Pryv.V1.User Gone(InstanceId instance, string name, Model.Event item) =>
+    private static Pryv.V1.User RemovedUser(InstanceId instance, string name, Model.Event item) =>
         new() { Name = name, Component = instance.Component, Instance = instance.ToString(), ChangedIndex = item.Position.Index.Value };
 }

@@ -9,26 +9,26 @@ namespace Pryvd.Api;
 /// <summary>Converts users to API messages.</summary>
 internal static class UserMessages
 {
-    public static Pryv.V1.User Of(User user) =>
+    public static Pryv.V1.User ToProto(User user) =>
         new() { Name = user.Name, Component = user.Component, Instance = user.Instance.ToString(), ChangedIndex = user.Changed.Value };
 
     /// <summary>Converts a user, including the datacenter that holds the user's data.</summary>
-    public static Pryv.V1.User Of(ClusterState state, User user)
+    public static Pryv.V1.User ToProto(ClusterState state, User user)
     {
-        var message = Of(user);
-        message.Datacenter = state.Running.Assignments.ServingOf(user.Instance) is { } held ? state.Nodes.Find(held.Node)?.Datacenter ?? "" : "";
+        var message = ToProto(user);
+        message.Datacenter = state.Running.Assignments.ServingOf(user.Instance) is { } assignment ? state.Nodes.Find(assignment.Node)?.Datacenter ?? "" : "";
         return message;
     }
 
     /// <summary>Returns the node, address and ports that a client needs to reach the user's data.</summary>
     public static UserHome Home(ClusterState state, User user)
     {
-        var home = At(state, user, user.Instance);
+        var home = HomeAt(state, user, user.Instance);
         var subject = UserEvent.SubjectOf(user.Component, user.Key);
         home.Job = state.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Subjects.Contains(subject))?.Id ?? 0;
-        foreach (var replica in state.UserReplicas.Of(user.Component, user.Key))
+        foreach (var replica in state.UserReplicas.ForUser(user.Component, user.Key))
         {
-            var copy = At(state, user with { Home = replica.To }, replica.Instance);
+            var copy = HomeAt(state, user with { Home = replica.To }, replica.Instance);
             copy.Part = replica.Part;
             home.Replicas.Add(copy);
         }
@@ -36,9 +36,9 @@ internal static class UserMessages
         return home;
     }
 
-    private static UserHome At(ClusterState state, User user, InstanceId instance)
+    private static UserHome HomeAt(ClusterState state, User user, InstanceId instance)
     {
-        var home = new UserHome { User = Of(state, user) };
+        var home = new UserHome { User = ToProto(state, user) };
         if (state.Running.Assignments.ServingOf(instance) is { } assignment && state.Nodes.Find(assignment.Node) is { } node)
         {
             (home.Node, home.Address, home.Generation, home.Healthy) = (node.Name, node.Host, assignment.Generation, RouteTable.IsServing(state, assignment, node));

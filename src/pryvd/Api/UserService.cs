@@ -27,7 +27,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
     private const string MoveMethod = "/pryv.v1.Users/MoveUser";
     private const string EraseMethod = "/pryv.v1.Users/EraseUser";
     private const string ReplicateMethod = "/pryv.v1.Users/ReplicateUser";
-    private const int DefaultPage = 1_000;
+    private const int DefaultPageSize = 1_000;
 
     public void Register()
     {
@@ -35,12 +35,12 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         {
             var state = host.RequireSession().Store.Read().State;
             envelope.AddUsers = UserRequests.Add(state, request);
-            UserRequests.RequireNoneDue(state, host.RequireStore().Users, envelope.AddUsers);
+            UserRequests.RequireNoPendingDeletion(state, host.RequireStore().Users, envelope.AddUsers);
         });
         leader.Register<MoveUserRequest, WriteReply>(MoveMethod, MoveAsync);
         writes.Register<EraseUserRequest>(EraseMethod, "user erase", request => request.RequestId, (request, envelope) =>
         {
-            envelope.PutJob = JobRecords.Of(new JobChange(UserEraseRequest.Of(host.RequireSession().Store.Read().State, host.RequireStore().Users, request), []));
+            envelope.PutJob = JobRecords.ToProto(new JobChange(UserEraseRequest.CreateJob(host.RequireSession().Store.Read().State, host.RequireStore().Users, request), []));
             envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
         });
         writes.Register<ReplicateUserRequest>(ReplicateMethod, "user replicate", request => request.RequestId, (request, envelope) => envelope.ReplicateUser = UserRequests.Replicate(request));
@@ -79,52 +79,52 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
 
     public override Task<WriteReply> EraseUser(EraseUserRequest request, ServerCallContext context)
     {
-        _ = UserEraseRequest.Of(host.RequireSession().Store.Read().State, host.RequireStore().Users, request);
+        _ = UserEraseRequest.CreateJob(host.RequireSession().Store.Read().State, host.RequireStore().Users, request);
         return writes.SendAsync<WriteReply>(request, Subject(request.Component, [request.Name]), context);
     }
 
     public override Task<WriteReply> ReplicateUser(ReplicateUserRequest request, ServerCallContext context)
     {
         var command = UserRequests.Replicate(request);
-        var held = host.RequireSession().Store.Read().State.Running.Assignments.ServingOf(Requested.Instance(request.To));
-        if (!command.Ends && held is not null && UserMoveRequest.Missing(held) is { Length: > 0 } missing)
+        var assignment = host.RequireSession().Store.Read().State.Running.Assignments.ServingOf(RequestParser.ParseInstance(request.To));
+        if (!command.Ends && assignment is not null && UserMoveRequest.DescribeMissingHooks(assignment) is { Length: > 0 } missing)
         {
             throw Errors.Conflict($"{request.To} cannot keep a copy: {missing}");
         }
 
-        var (store, target) = (host.RequireStore(), Requested.Instance(request.To));
-        if (!command.Ends && store.Users.At(command.Component, command.Key) is { } user && !Stays.Allows(store.Read().State, user.Instance, target))
+        var (store, target) = (host.RequireStore(), RequestParser.ParseInstance(request.To));
+        if (!command.Ends && store.Users.Get(command.Component, command.Key) is { } user && !DataResidency.Allows(store.Read().State, user.Instance, target))
         {
-            throw Errors.Conflict($"The data of {user.Name} must stay in its {Stays.KeyOf(store.Read().State, user.Component)} ('stays_in' of {user.Component}), and {target} is outside it.");
+            throw Errors.Conflict($"The data of {user.Name} must stay in its {DataResidency.KeyOf(store.Read().State, user.Component)} ('stays_in' of {user.Component}), and {target} is outside it.");
         }
 
         return writes.SendAsync<WriteReply>(request, $"{Subject(command.Component, [request.Name])} to {request.To}", context);
     }
 
     public override Task<PlanUserMovesReply> PlanUserMoves(PlanUserMovesRequest request, ServerCallContext context) =>
-        leader.CallAsync<PlanUserMovesReply>(request, context, Caller.Of(context, host.RequireSession().NodeName));
+        leader.CallAsync<PlanUserMovesReply>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
 
     public override async Task<GetUserReply> GetUser(GetUserRequest request, ServerCallContext context)
     {
         var name = UserRequests.Name(request.Name);
-        var (view, info) = await reads.BeginAsync(new ReadMode { Stale = true }, context);
+        var (view, info) = await reads.GetViewAsync(new ReadMode { Stale = true }, context);
         var homes = Find(view, request.Component, name).Select(user => UserMessages.Home(view.State, user)).ToList();
-        return homes.Count > 0 ? new GetUserReply { Homes = { homes }, Info = info } : throw Unknown(request.Component, name.Text);
+        return homes.Count > 0 ? new GetUserReply { Homes = { homes }, Info = info } : throw NotFound(request.Component, name.Text);
     }
 
     public override async Task<ListUsersReply> ListUsers(ListUsersRequest request, ServerCallContext context)
     {
-        var limit = ReplySize.Limit(request.PageSize, DefaultPage, ReadView.MaxPage, "page_size");
-        InstanceId? home = request.Instance.Length > 0 ? Requested.Instance(request.Instance) : null;
+        var limit = ReplySize.Limit(request.PageSize, DefaultPageSize, ReadView.MaxPage, "page_size");
+        InstanceId? home = request.Instance.Length > 0 ? RequestParser.ParseInstance(request.Instance) : null;
         var component = home?.Component ?? request.Component;
-        var (view, info) = await reads.BeginAsync(new ReadMode { Stale = true }, context);
+        var (view, info) = await reads.GetViewAsync(new ReadMode { Stale = true }, context);
         if (request.Prefix.Length > 0 && component.Length == 0)
         {
             component = UserRequests.Component(view.State, "");
         }
 
-        var page = host.RequireStore().Users.After(component, Model.Users.UserName.KeyOf(request.Prefix), home, request.PageToken, limit + 1);
-        var fitting = ReplySize.Fitting(page.Take(limit).Select(user => UserMessages.Of(view.State, user)), user => user.CalculateSize());
+        var page = host.RequireStore().Users.ListAfter(component, Model.Users.UserName.KeyOf(request.Prefix), home, request.PageToken, limit + 1);
+        var fitting = ReplySize.TakeFitting(page.Take(limit).Select(user => UserMessages.ToProto(view.State, user)), user => user.CalculateSize());
         var reply = new ListUsersReply { Users = { fitting }, Info = info, NextPageToken = fitting.Count < page.Count ? UserRow.Key(page[fitting.Count - 1].Component, page[fitting.Count - 1].Key) : "" };
         if (request.PageToken.Length == 0)
         {
@@ -145,7 +145,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         var user = Find(view, request.Component, UserRequests.Name(request.Name)) switch
         {
             [var only] => only,
-            [] => throw Unknown(request.Component, request.Name),
+            [] => throw NotFound(request.Component, request.Name),
             var several => throw Errors.Invalid($"{request.Name} has data in {string.Join(" and ", several.Select(home => home.Instance))}; use --component to choose which data to move."),
         };
         if (UserMoveRequest.Start(view.State, user, request) is not { } job)
@@ -164,15 +164,15 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
     {
         var users = host.RequireStore().Users;
         var components = component.Length > 0 ? [component] : view.State.UserCounts.Keys.Select(instance => instance.Component).Distinct();
-        return [.. components.Select(item => users.At(item, name.Key)).OfType<User>()];
+        return [.. components.Select(item => users.Get(item, name.Key)).OfType<User>()];
     }
 
-    private static RpcException Unknown(string component, string name) => Errors.NotFound(
+    private static RpcException NotFound(string component, string name) => Errors.NotFound(
         $"There is no user {Clip.To(name, Names.MaxName)}{(component.Length > 0 ? $" in {Clip.To(component, Names.MaxName)}" : "")}; 'pryvd user add' adds one.");
 
     private static string Subject(string component, IReadOnlyList<string> names)
     {
-        const int mostNoted = 5;
-        return $"user/{component}: {string.Join(", ", names.Take(mostNoted))}{(names.Count > mostNoted ? $" and {names.Count - mostNoted} more" : "")}";
+        const int maxListed = 5;
+        return $"user/{component}: {string.Join(", ", names.Take(maxListed))}{(names.Count > maxListed ? $" and {names.Count - maxListed} more" : "")}";
     }
 }

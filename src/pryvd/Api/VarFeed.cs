@@ -10,10 +10,10 @@ internal sealed class VarFeed(VarScope? scope, string prefix) : Feed<VarChange>(
 {
     protected override string PositionOf(VarChange message) => message.Position;
 
-    protected override IEnumerable<VarChange> Now(ReadView view)
+    protected override IEnumerable<VarChange> InitialItems(ReadView view)
     {
         var items = (scope is { } one ? view.State.Vars.InScope(one) : view.State.Vars.All()).Where(item => IsWatched(item.Name)).ToList();
-        return items.Select((item, number) => new VarChange { Var = VarMessages.Of(item), Position = number == items.Count - 1 ? view.Now.ToString() : "" });
+        return items.Select((item, number) => new VarChange { Var = VarMessages.ToProto(item), Position = number == items.Count - 1 ? view.Now.ToString() : "" });
     }
 
     protected override IEnumerable<VarChange> Changes(ReadView view, IReadOnlyList<Model.Event> events) => events.Select(item => Change(view, item)).OfType<VarChange>();
@@ -29,16 +29,16 @@ internal sealed class VarFeed(VarScope? scope, string prefix) : Feed<VarChange>(
         if (current is null)
         {
             // The variable was deleted, and its tombstone has been purged since.
-            return item.Kind == "var.deleted" ? Gone(name, item) : null;
+            return item.Kind == "var.deleted" ? DeletedChange(name, item) : null;
         }
 
         // Skip the variable if it changed again later, because that change has its own event.
         return current.Index == item.Position.Index
-            ? new VarChange { Var = VarMessages.Of(current), Deleted = current.Deleted, Position = item.Position.ToString() }
+            ? new VarChange { Var = VarMessages.ToProto(current), Deleted = current.Deleted, Position = item.Position.ToString() }
             : null;
     }
 
-    private static VarChange Gone(VarName name, Model.Event item) => new()
+    private static VarChange DeletedChange(VarName name, Model.Event item) => new()
     {
         Var = new Var { Key = name.Key, Scope = name.Scope.ToString(), Index = item.Position.Index.Value, TimeMs = item.TimeMs, Actor = item.Actor.ToString() },
         Deleted = true,

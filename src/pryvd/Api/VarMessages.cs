@@ -6,11 +6,11 @@ namespace Pryvd.Api;
 /// <summary>Converts variables to API messages, with secrets masked.</summary>
 internal static class VarMessages
 {
-    public static Var Of(ExtraVar item) => new()
+    public static Var ToProto(ExtraVar item) => new()
     {
         Key = item.Name.Key,
         Scope = item.Name.Scope.ToString(),
-        Json = Shown(item.Name.Key, item.Shown.ToString()),
+        Json = MaskPassword(item.Name.Key, item.DisplayValue.ToString()),
         Version = item.Version,
         Secret = item.IsSecret,
         Index = item.Index.Value,
@@ -19,23 +19,23 @@ internal static class VarMessages
     };
 
     /// <summary>Masks a password inside the value, so that any reader may see the result.</summary>
-    public static string Shown(string key, string json) => BackupSettings.HasPassword(key, json) ? BackupSettings.Masked(json) : json;
+    public static string MaskPassword(string key, string json) => BackupSettings.HasPassword(key, json) ? BackupSettings.MaskPasswords(json) : json;
 
     /// <param name="item">Must already be masked, because a password cannot be recognized in a truncated value.</param>
-    /// <param name="most">Maximum number of characters, or 0 for no limit.</param>
-    public static Var Cut(Var item, int most)
+    /// <param name="maxLength">Maximum number of characters, or 0 for no limit.</param>
+    public static Var Truncate(Var item, int maxLength)
     {
-        if (most > 0 && item.Json.Length > most)
+        if (maxLength > 0 && item.Json.Length > maxLength)
         {
-            (item.Json, item.Cut) = (Clip.To(item.Json, most), true);
+            (item.Json, item.Cut) = (Clip.To(item.Json, maxLength), true);
         }
 
         return item;
     }
 
     /// <summary>Returns the maximum size in bytes of the variable in a reply, with its value truncated.</summary>
-    public static int Size(ExtraVar item, int most) => most == 0 ? Size(item) : Cut(Of(item), most).CalculateSize() + item.Sealed.Length;
+    public static int Size(ExtraVar item, int maxLength) => maxLength == 0 ? Size(item) : Truncate(ToProto(item), maxLength).CalculateSize() + item.Sealed.Length;
 
     /// <summary>Returns the maximum size in bytes of the variable in a reply, assuming that a secret is revealed.</summary>
-    public static int Size(ExtraVar item) => Of(item).CalculateSize() + item.Sealed.Length;
+    public static int Size(ExtraVar item) => ToProto(item).CalculateSize() + item.Sealed.Length;
 }

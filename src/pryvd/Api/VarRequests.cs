@@ -15,14 +15,14 @@ namespace Pryvd.Api;
 internal static class VarRequests
 {
     /// <summary>Lower than the limit for plain values, because encryption adds bytes.</summary>
-    public const int MostSecretBytes = Limits.ValueBytes - ClusterSealing.AddedBytes;
+    public const int MaxSecretBytes = Limits.ValueBytes - ClusterSealer.OverheadBytes;
 
     private const string DefaultScope = "cluster";
 
     private static readonly char[] JsonWhiteSpace = [' ', '\t', '\r', '\n'];
 
     public static VarName Name(string scope, string key) =>
-        VarWrites.CheckName(ScopeOr(scope, DefaultScope), key, out var name) is { } refusal ? throw Errors.Invalid(refusal.Message) : name;
+        VarWrites.CheckName(ScopeOr(scope, DefaultScope), key, out var name) is { } rejection ? throw Errors.Invalid(rejection.Message) : name;
 
     public static VarScope Scope(string scope) => VarScope.TryParse(scope, out var parsed)
         ? parsed
@@ -42,21 +42,21 @@ internal static class VarRequests
         }
 
         var writes = request.Vars.Select(item => Write(request, item)).ToList();
-        return writes.GroupBy(write => (write.Scope, write.Key)).FirstOrDefault(same => same.Skip(1).Any()) is { } twice
-            ? throw Errors.Invalid($"{twice.Key.Key} in scope {twice.Key.Scope} is set twice in one request; give only one value.")
+        return writes.GroupBy(write => (write.Scope, write.Key)).FirstOrDefault(same => same.Skip(1).Any()) is { } duplicate
+            ? throw Errors.Invalid($"{duplicate.Key.Key} in scope {duplicate.Key.Scope} is set twice in one request; give only one value.")
             : writes;
     }
 
     /// <summary>Returns writes for variables in a node's scope.</summary>
     public static List<VarWrite> Writes(string node, IEnumerable<KeyValuePair<string, string>> vars) =>
-        [.. vars.Select(item => Checked(Name(VarScope.OfNode(node).ToString(), item.Key), item.Value))];
+        [.. vars.Select(item => CreateValidated(Name(VarScope.ForNode(node).ToString(), item.Key), item.Value))];
 
     private static VarWrite Write(SetVarsRequest request, VarAssignment item)
     {
-        var write = Checked(Name(ScopeOr(item.Scope, request.Scope), item.Key), item.Json);
-        if (item.Secret && write.Json.Length > MostSecretBytes)
+        var write = CreateValidated(Name(ScopeOr(item.Scope, request.Scope), item.Key), item.Json);
+        if (item.Secret && write.Json.Length > MaxSecretBytes)
         {
-            throw Errors.Invalid($"the value of {item.Key} has {write.Json.Length} bytes, but a secret may have at most {MostSecretBytes}; keep large content in a file and store its path in the variable");
+            throw Errors.Invalid($"the value of {item.Key} has {write.Json.Length} bytes, but a secret may have at most {MaxSecretBytes}; keep large content in a file and store its path in the variable");
         }
 
         if (item.HasIfVersion)
@@ -69,18 +69,18 @@ internal static class VarRequests
         return write;
     }
 
-    private static VarWrite Checked(VarName name, string json)
+    private static VarWrite CreateValidated(VarName name, string json)
     {
         var write = new VarWrite { Scope = name.Scope.ToString(), Key = name.Key, Json = ByteString.CopyFromUtf8(json.Trim(JsonWhiteSpace)) };
-        if (VarWrites.CheckValue(name, write, CommandVersions.Known) is { } refusal)
+        if (VarWrites.CheckValue(name, write, CommandVersions.Known) is { } rejection)
         {
-            throw Errors.Invalid(refusal.Message);
+            throw Errors.Invalid(rejection.Message);
         }
 
         // The schedule is fully validated only here. Its meaning depends on a library, so the replicated command checks only the
         // syntax.
-        return name == new VarName(VarScope.Cluster, BackupSettings.ScheduleKey) && RunTimes.Problem(new ScheduleSpec(ExtraVar.Bare(json), ScheduleSpec.Utc)) is { } never
-            ? throw Errors.Invalid($"{name.Key}: {never}")
+        return name == new VarName(VarScope.Cluster, BackupSettings.ScheduleKey) && CronSchedule.Validate(new ScheduleSpec(ExtraVar.Unquote(json), ScheduleSpec.Utc)) is { } error
+            ? throw Errors.Invalid($"{name.Key}: {error}")
             : write;
     }
 

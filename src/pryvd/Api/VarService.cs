@@ -14,8 +14,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
 {
     private const string SetMethod = "/pryv.v1.Vars/SetVars";
     private const string DeleteMethod = "/pryv.v1.Vars/DeleteVar";
-    private const int DefaultPage = 1_000;
-    private const int MaxNoted = 10;
+    private const int DefaultPageSize = 1_000;
+    private const int MaxListed = 10;
 
     public void Register()
     {
@@ -26,27 +26,27 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
 
     public override async Task<WriteReply> SetVars(SetVarsRequest request, ServerCallContext context)
     {
-        var asked = VarRequests.Writes(request);
-        var (before, _) = await reads.BeginAsync(new ReadMode { Stale = true }, context);
-        var names = asked.ConvertAll(write => VarRequests.Name(write.Scope, write.Key));
-        var kept = KeepSecrets(request, names, before);
-        var reply = await writes.SendAsync<WriteReply>(request, asked.Count == 1 ? Subject(asked[0]) : Subjects(asked), context, SetMethod);
-        reply.Notes.AddRange(kept);
+        var requested = VarRequests.Writes(request);
+        var (before, _) = await reads.GetViewAsync(new ReadMode { Stale = true }, context);
+        var names = requested.ConvertAll(write => VarRequests.Name(write.Scope, write.Key));
+        var notes = KeepSecrets(request, names, before);
+        var reply = await writes.SendAsync<WriteReply>(request, requested.Count == 1 ? Subject(requested[0]) : Subjects(requested), context, SetMethod);
+        reply.Notes.AddRange(notes);
         return await WithUsesAsync(reply, before, names, context);
     }
 
     public override async Task<WriteReply> DeleteVar(DeleteVarRequest request, ServerCallContext context)
     {
         var name = VarRequests.Name(request.Scope, request.Key);
-        var (before, _) = await reads.BeginAsync(new ReadMode { Stale = true }, context);
+        var (before, _) = await reads.GetViewAsync(new ReadMode { Stale = true }, context);
         try
         {
             var reply = await writes.SendAsync<WriteReply>(request, $"var/{name.Scope}/{name.Key}", context);
             return await WithUsesAsync(reply, before, [name], context);
         }
-        catch (RpcException refused) when (refused.StatusCode == StatusCode.NotFound)
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
         {
-            throw Unknown(before.State.Vars, name);
+            throw NotFound(before.State.Vars, name);
         }
     }
 
@@ -54,14 +54,14 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     public override async Task<RollbackVarReply> RollbackVar(RollbackVarRequest request, ServerCallContext context)
     {
         var name = VarRequests.Name(request.Scope, request.Key);
-        var (view, _) = await reads.BeginAsync(new ReadMode(), context);
-        var history = view.VarHistory(name, isWhole: true);
+        var (view, _) = await reads.GetViewAsync(new ReadMode(), context);
+        var history = view.VarHistory(name, revealSecrets: true);
         if (history.Count == 0)
         {
-            throw Unknown(view.State.Vars, name);
+            throw NotFound(view.State.Vars, name);
         }
 
-        var former = FormerOf(history, request.Version) ?? throw Errors.NotFound(request.Version > 0
+        var previous = FindPrevious(history, request.Version) ?? throw Errors.NotFound(request.Version > 0
             ? $"Version {request.Version} of {name.Key} in scope {name.Scope} is not kept, or is a deletion; 'pryvd var history {name.Key}' shows the available versions."
             : $"There is no earlier value of {name.Key} in scope {name.Scope}; if it was set by mistake, 'pryvd var delete {name.Key}' removes it.");
         var currentVersion = history[0].Deleted ? 0 : history[0].Version;
@@ -69,20 +69,20 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         {
             Scope = name.Scope.ToString(),
             Key = name.Key,
-            Json = await secrets.OpenAsync(former, context),
+            Json = await secrets.OpenAsync(previous, context),
             // A value that the history hides, because the variable became a secret later, must stay hidden after the rollback.
-            Secret = former.IsSecret || history.Any(item => item.Version > former.Version && item.IsSecret),
+            Secret = previous.IsSecret || history.Any(item => item.Version > previous.Version && item.IsSecret),
             IfVersion = request.HasIfVersion ? request.IfVersion : currentVersion,
         };
         var reply = await SetVars(new SetVarsRequest { RequestId = request.RequestId, Vars = { set } }, context);
-        return new RollbackVarReply { Index = reply.Index, Version = reply.Versions[0], Former = former.Version, Notes = { reply.Notes } };
+        return new RollbackVarReply { Index = reply.Index, Version = reply.Versions[0], Former = previous.Version, Notes = { reply.Notes } };
     }
 
     public override async Task<GetVarReply> GetVar(GetVarRequest request, ServerCallContext context)
     {
         var name = VarRequests.Name(request.Scope, request.Key);
-        var (view, info) = await reads.BeginAsync(request.Mode, context);
-        var item = view.State.Vars.Find(name) ?? throw Unknown(view.State.Vars, name);
+        var (view, info) = await reads.GetViewAsync(request.Mode, context);
+        var item = view.State.Vars.Find(name) ?? throw NotFound(view.State.Vars, name);
         var shown = await secrets.ShowAsync([item], request.Reveal, context);
         return new GetVarReply { Var = shown[0], Info = info };
     }
@@ -90,7 +90,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     public override async Task<ListVarsReply> ListVars(ListVarsRequest request, ServerCallContext context)
     {
         var scope = request.Scope.Length > 0 ? VarRequests.Scope(request.Scope) : (VarScope?)null;
-        var limit = ReplySize.Limit(request.PageSize, DefaultPage, ReadView.MaxPage, "page_size");
+        var limit = ReplySize.Limit(request.PageSize, DefaultPageSize, ReadView.MaxPage, "page_size");
         if (request.MostCharacters < 0)
         {
             throw Errors.Invalid($"most_characters is {request.MostCharacters}; give a number from 1 on, or none for whole values.");
@@ -101,13 +101,13 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             throw Errors.Invalid($"'{Clip.To(request.PageToken, 80)}' is not a valid page token; use the one from the previous reply, or omit it for the first page.");
         }
 
-        var (view, info) = await reads.BeginAsync(request.Mode, context);
+        var (view, info) = await reads.GetViewAsync(request.Mode, context);
         var page = view.Vars(scope, request.Prefix, request.PageToken, limit);
-        var items = ReplySize.Fitting(page.Vars, item => VarMessages.Size(item, request.MostCharacters));
+        var items = ReplySize.TakeFitting(page.Vars, item => VarMessages.Size(item, request.MostCharacters));
         var shown = await secrets.ShowAsync(items, request.Reveal, context);
         return new ListVarsReply
         {
-            Vars = { shown.Select(item => VarMessages.Cut(item, request.MostCharacters)) },
+            Vars = { shown.Select(item => VarMessages.Truncate(item, request.MostCharacters)) },
             Info = info,
             NextPageToken = items.Count < page.Vars.Count ? items[^1].Name.ToString() : page.NextToken,
         };
@@ -116,15 +116,15 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     public override async Task<GetVarHistoryReply> GetVarHistory(GetVarHistoryRequest request, ServerCallContext context)
     {
         var name = VarRequests.Name(request.Scope, request.Key);
-        var (view, info) = await reads.BeginAsync(request.Mode, context);
+        var (view, info) = await reads.GetViewAsync(request.Mode, context);
         var history = view.VarHistory(name);
         if (history.Count == 0)
         {
-            throw Unknown(view.State.Vars, name);
+            throw NotFound(view.State.Vars, name);
         }
 
-        var fitting = ReplySize.Fitting(history, VarMessages.Size);
-        var versions = fitting.Select(item => new VarVersion { Var = VarMessages.Of(item), Deleted = item.Deleted });
+        var fitting = ReplySize.TakeFitting(history, VarMessages.Size);
+        var versions = fitting.Select(item => new VarVersion { Var = VarMessages.ToProto(item), Deleted = item.Deleted });
         return new GetVarHistoryReply { Versions = { versions }, Info = info, LeftOut = history.Count - fitting.Count };
     }
 
@@ -135,9 +135,9 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             throw Errors.Invalid("Specify a valid node name and, optionally, a component name; names have letters, digits and ._-.");
         }
 
-        var (view, info) = await reads.BeginAsync(request.Mode, context);
+        var (view, info) = await reads.GetViewAsync(request.Mode, context);
         var resolved = view.Resolve(KnownNode(view.State, request.Node), request.Component);
-        var items = resolved.SelectMany(one => one.Hidden.Prepend(one.Winner)).ToList();
+        var items = resolved.SelectMany(one => one.Shadowed.Prepend(one.Winner)).ToList();
         ReplySize.Require(items.Sum(item => (long)VarMessages.Size(item)), $"The variable list of node {request.Node}", "list it by scope, in pages");
         var shown = await secrets.ShowAsync(items, request.Reveal, context);
         return Reply(resolved, shown, info);
@@ -164,15 +164,15 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     /// <returns>Notes for the user.</returns>
     private static IReadOnlyList<string> KeepSecrets(SetVarsRequest request, List<VarName> names, ReadView view)
     {
-        var kept = Enumerable.Range(0, names.Count).Where(i => request.Vars[i] is { Secret: false, Plain: false } && view.IsSecret(names[i]) && !ReceiverSetting.IsKey(names[i].Key)).ToList();
-        kept.ForEach(i => request.Vars[i].Secret = true);
-        return kept.Count == 0
+        var secretIndexes = Enumerable.Range(0, names.Count).Where(i => request.Vars[i] is { Secret: false, Plain: false } && view.IsSecret(names[i]) && !ReceiverSetting.IsKey(names[i].Key)).ToList();
+        secretIndexes.ForEach(i => request.Vars[i].Secret = true);
+        return secretIndexes.Count == 0
             ? []
-            : [$"{string.Join(", ", kept.Take(MaxNoted).Select(i => names[i].Key))}{(kept.Count > MaxNoted ? $" and {kept.Count - MaxNoted} more" : "")} {(kept.Count == 1 ? "stays a secret" : "stay secrets")}; 'pryvd var set --plain' makes a value readable for everybody."];
+            : [$"{string.Join(", ", secretIndexes.Take(MaxListed).Select(i => names[i].Key))}{(secretIndexes.Count > MaxListed ? $" and {secretIndexes.Count - MaxListed} more" : "")} {(secretIndexes.Count == 1 ? "stays a secret" : "stay secrets")}; 'pryvd var set --plain' makes a value readable for everybody."];
     }
 
     /// <param name="version">The version to find, or 0 for the latest one with a different value.</param>
-    private static ExtraVar? FormerOf(IReadOnlyList<ExtraVar> history, long version) => history.Skip(version > 0 ? 0 : 1)
+    private static ExtraVar? FindPrevious(IReadOnlyList<ExtraVar> history, long version) => history.Skip(version > 0 ? 0 : 1)
         .FirstOrDefault(item => !item.Deleted && (version > 0 ? item.Version == version : item.Json != history[0].Json || !item.Sealed.Equals(history[0].Sealed)));
 
     /// <summary>
@@ -188,8 +188,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
 
         try
         {
-            var (after, _) = await reads.BeginAsync(new ReadMode(), context);
-            reply.Notes.AddRange(await VarUses.OfAsync(before.State, after.State, names, context.CancellationToken));
+            var (after, _) = await reads.GetViewAsync(new ReadMode(), context);
+            reply.Notes.AddRange(await VarUses.DescribeAsync(before.State, after.State, names, context.CancellationToken));
         }
         catch (Exception failure) when (failure is RpcException or OperationCanceledException)
         {
@@ -202,7 +202,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     private static string Subject(VarWrite write) => $"var/{write.Scope}/{write.Key}";
 
     private static string Subjects(List<VarWrite> writes) =>
-        string.Join(", ", writes.Take(MaxNoted).Select(Subject)) + (writes.Count > MaxNoted ? $" and {writes.Count - MaxNoted} more" : "");
+        string.Join(", ", writes.Take(MaxListed).Select(Subject)) + (writes.Count > MaxListed ? $" and {writes.Count - MaxListed} more" : "");
 
     private static DeleteVars Delete(DeleteVarRequest request)
     {
@@ -221,8 +221,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     /// </summary>
     private static string KnownNode(ClusterState state, string node)
     {
-        var isRemembered = state.Commissioned.ContainsKey(node) || state.Vars.InScope(VarScope.OfNode(node)).Any();
-        return state.Nodes.Find(node)?.Name ?? (isRemembered ? node : throw Errors.NotFound(
+        var isKnown = state.Commissioned.ContainsKey(node) || state.Vars.InScope(VarScope.ForNode(node)).Any();
+        return state.Nodes.Find(node)?.Name ?? (isKnown ? node : throw Errors.NotFound(
             $"There is no node '{node}', and no settings are stored for that name; 'pryvd node list' shows those that exist."));
     }
 
@@ -232,18 +232,18 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         var next = 0;
         foreach (var one in resolved)
         {
-            var stack = new ResolvedVar { Var = shown[next], Hidden = { shown.Skip(next + 1).Take(one.Hidden.Count) } };
+            var stack = new ResolvedVar { Var = shown[next], Hidden = { shown.Skip(next + 1).Take(one.Shadowed.Count) } };
             reply.Vars.Add(stack);
-            next += 1 + one.Hidden.Count;
+            next += 1 + one.Shadowed.Count;
         }
 
         return reply;
     }
 
-    private static RpcException Unknown(VarTable vars, VarName name)
+    private static RpcException NotFound(VarTable vars, VarName name)
     {
-        const int mostShown = 5;
-        var elsewhere = vars.All().Where(item => item.Name.Key == name.Key).Take(mostShown).Select(item => item.Name.Scope).ToList();
+        const int maxListed = 5;
+        var elsewhere = vars.All().Where(item => item.Name.Key == name.Key).Take(maxListed).Select(item => item.Name.Scope).ToList();
         return Errors.NotFound(elsewhere.Count == 0
             ? $"There is no variable {name.Key} in scope {name.Scope}; 'pryvd var list' shows those that exist."
             : $"There is no variable {name.Key} in scope {name.Scope}, but in {string.Join(", ", elsewhere)}; add --scope {elsewhere[0]}.");

@@ -10,36 +10,36 @@ namespace Pryvd.Api;
 /// <summary>Finds the components that use changed variables, and those that would fail to restart after the change.</summary>
 internal static class VarUses
 {
-    private const int MostNamed = 10;
+    private const int MaxListed = 10;
 
     /// <summary>
     /// Maximum number of instances per component whose configuration is test-rendered. Rendering takes time, and instances of one
     /// component are usually alike.
     /// </summary>
-    private const int MostTried = 3;
+    private const int MaxInstancesChecked = 3;
 
     /// <summary>Caches the variable keys of each spec. A spec remains the same object while it is in use.</summary>
-    private static readonly ConditionalWeakTable<ComponentSpec, IReadOnlySet<string>> Keys = [];
+    private static readonly ConditionalWeakTable<ComponentSpec, IReadOnlySet<string>> KeyCache = [];
 
     /// <summary>
     /// Returns whether any component references one of the variables, in any scope. Fast, because it examines no instances.
     /// </summary>
     public static bool Any(ClusterState state, IReadOnlyCollection<VarName> changed) =>
-        state.Running.Components.Values.Select(component => Keys.GetValue(component.Spec, KeysOf)).Any(keys => keys.Count > 0 && changed.Any(name => keys.Contains(name.Key)));
+        state.Running.Components.Values.Select(component => KeyCache.GetValue(component.Spec, KeysOf)).Any(keys => keys.Count > 0 && changed.Any(name => keys.Contains(name.Key)));
 
     /// <summary>Returns one sentence for each changed variable that components use.</summary>
-    public static async Task<IReadOnlyList<string>> OfAsync(ClusterState before, ClusterState after, IReadOnlyCollection<VarName> changed, CancellationToken cancel)
+    public static async Task<IReadOnlyList<string>> DescribeAsync(ClusterState before, ClusterState after, IReadOnlyCollection<VarName> changed, CancellationToken cancel)
     {
         var notes = new List<string>();
-        var uses = changed.Select(name => (Name: name, Users: UsersOf(before, after, name))).Where(use => use.Users.Count > 0).Take(MostNamed);
+        var uses = changed.Select(name => (Name: name, Users: UsersOf(before, after, name))).Where(use => use.Users.Count > 0).Take(MaxListed);
         foreach (var (name, users) in uses)
         {
             var broken = new SortedDictionary<string, string>(StringComparer.Ordinal);
-            foreach (var held in users.SelectMany(component => component.Take(MostTried)))
+            foreach (var assignment in users.SelectMany(component => component.Take(MaxInstancesChecked)))
             {
-                if (!broken.ContainsKey(held.Instance.Component) && await ProblemAsync(after, held, cancel) is { Length: > 0 } problem && await ProblemAsync(before, held, cancel) == "")
+                if (!broken.ContainsKey(assignment.Instance.Component) && await FindErrorAsync(after, assignment, cancel) is { Length: > 0 } error && await FindErrorAsync(before, assignment, cancel) == "")
                 {
-                    broken[held.Instance.Component] = problem;
+                    broken[assignment.Instance.Component] = error;
                 }
             }
 
@@ -49,17 +49,17 @@ internal static class VarUses
         return notes;
     }
 
-    private static string Sentence(VarName name, bool isGone, List<string> users, SortedDictionary<string, string> broken)
+    private static string Sentence(VarName name, bool isDeleted, List<string> users, SortedDictionary<string, string> broken)
     {
-        var used = $"{name.Key} {(isGone ? "was" : "is")} used by {Named(users)}";
+        var used = $"{name.Key} {(isDeleted ? "was" : "is")} used by {ListNames(users)}";
         return broken.Count == 0
             ? $"{used}."
-            : $"{used}. {Named(broken.Keys)} {(broken.Count == 1 ? "keeps" : "keep")} running, but would fail to start again: {broken.Values.First()}. "
+            : $"{used}. {ListNames(broken.Keys)} {(broken.Count == 1 ? "keeps" : "keep")} running, but would fail to start again: {broken.Values.First()}. "
                 + $"'pryvd var rollback {name.Key}{(name.Scope == VarScope.Cluster ? "" : $" --scope {name.Scope}")}' restores the previous value.";
     }
 
-    private static string Named(IReadOnlyCollection<string> components) =>
-        string.Join(", ", components.Take(MostNamed)) + (components.Count > MostNamed ? $" and {components.Count - MostNamed} more" : "");
+    private static string ListNames(IReadOnlyCollection<string> components) =>
+        string.Join(", ", components.Take(MaxListed)) + (components.Count > MaxListed ? $" and {components.Count - MaxListed} more" : "");
 
     /// <summary>
     /// Returns the instances that see the variable or saw it before the change, grouped by component. A narrower scope can hide
@@ -67,32 +67,32 @@ internal static class VarUses
     /// </summary>
     private static List<IGrouping<string, Assignment>> UsersOf(ClusterState before, ClusterState after, VarName name) =>
     [
-        .. after.Running.Components.Values.Where(component => !component.Deleting && Keys.GetValue(component.Spec, KeysOf).Contains(name.Key))
-            .SelectMany(component => after.Running.Assignments.Of(component.Name)).Where(held => Sees(before, held, name) || Sees(after, held, name))
-            .GroupBy(held => held.Instance.Component, StringComparer.Ordinal),
+        .. after.Running.Components.Values.Where(component => !component.Deleting && KeyCache.GetValue(component.Spec, KeysOf).Contains(name.Key))
+            .SelectMany(component => after.Running.Assignments.ForComponent(component.Name)).Where(assignment => Sees(before, assignment, name) || Sees(after, assignment, name))
+            .GroupBy(assignment => assignment.Instance.Component, StringComparer.Ordinal),
     ];
 
     private static IReadOnlySet<string> KeysOf(ComponentSpec spec) => UnsetVariables.KeysOf(spec).SelectMany(item => item.Names).ToHashSet(StringComparer.Ordinal);
 
-    private static bool Sees(ClusterState state, Assignment held, VarName name) =>
-        state.Nodes.Find(held.Node) is { } node && VarResolution.Find(state.Vars, node.Name, node.Group, held.Instance.Component, name.Key)?.Name == name;
+    private static bool Sees(ClusterState state, Assignment assignment, VarName name) =>
+        state.Nodes.Find(assignment.Node) is { } node && VarResolution.Find(state.Vars, node.Name, node.Group, assignment.Instance.Component, name.Key)?.Name == name;
 
     /// <summary>
     /// Returns why the instance cannot be configured, or an empty string if it can. Secrets are not decrypted for this check.
     /// </summary>
-    private static async Task<string> ProblemAsync(ClusterState state, Assignment held, CancellationToken cancel)
+    private static async Task<string> FindErrorAsync(ClusterState state, Assignment assignment, CancellationToken cancel)
     {
-        var node = state.Nodes.Find(held.Node)!;
-        var facts = new ClusterFacts(state, AgentSelf.Of(node), null);
-        foreach (var order in PartOrders.Of(held))
+        var node = state.Nodes.Find(assignment.Node)!;
+        var cluster = new TemplateData(state, AgentSelf.FromNode(node), null);
+        foreach (var part in PartAssignments.For(assignment))
         {
-            var reading = new Reading(order, facts, OpenedSecrets.Masked);
-            if ((await reading.ValuesAsync(cancel)).Problem is { Length: > 0 } problem)
+            var reading = new ConfigurationLoader(part, cluster, SecretCache.Masked);
+            if ((await reading.ValuesAsync(cancel)).Problem is { Length: > 0 } error)
             {
-                return problem;
+                return error;
             }
 
-            foreach (var file in order.Spec.Files)
+            foreach (var file in part.Spec.Files)
             {
                 try
                 {

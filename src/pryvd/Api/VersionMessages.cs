@@ -14,32 +14,32 @@ namespace Pryvd.Api;
 /// <summary>Converts the version history of a component to API messages.</summary>
 internal static class VersionMessages
 {
-    private const long MsOfHour = 3_600_000;
+    private const long MsPerHour = 3_600_000;
 
     /// <summary>Returns null if the component does not exist and has no deleted version that could be restored.</summary>
-    public static GetComponentHistoryReply? Of(ClusterState state, string name, ReadInfo info)
+    public static GetComponentHistoryReply? ToProto(ClusterState state, string name, ReadInfo info)
     {
-        var (component, kept) = (state.Running.Components.GetValueOrDefault(name), state.Running.Versions.Of(name));
+        var (component, versions) = (state.Running.Components.GetValueOrDefault(name), state.Running.Versions.ForComponent(name));
         var deleted = component is null ? state.Running.Deleted.GetValueOrDefault(name) : null;
-        if (component is null && (deleted is null || kept.Count == 0))
+        if (component is null && (deleted is null || versions.Count == 0))
         {
             return null;
         }
 
-        var shown = kept.Select((item, i) => Of(item, i == 0 ? null : kept[i - 1])).Reverse();
+        var shown = versions.Select((item, i) => ToProto(item, i == 0 ? null : versions[i - 1])).Reverse();
         var reply = new GetComponentHistoryReply { Versions = { shown }, Info = info };
         if (component is { Deleting: false })
         {
-            reply.RollbackTo = state.Running.Versions.Before(component)?.Version ?? 0;
+            reply.RollbackTo = state.Running.Versions.DefaultRollbackTarget(component)?.Version ?? 0;
         }
-        else if (kept.Count > 0)
+        else if (versions.Count > 0)
         {
-            reply.RollbackTo = kept[^1].Version;
+            reply.RollbackTo = versions[^1].Version;
         }
 
         if (deleted is not null)
         {
-            reply.Deleted = Of(state, deleted);
+            reply.Deleted = ToProto(state, deleted);
         }
         else if (component is { Deleting: true })
         {
@@ -52,41 +52,41 @@ internal static class VersionMessages
     /// <summary>Describes what happens to a component's data when the component is deleted.</summary>
     public static string AfterDelete(ClusterState state, DeleteComponent command)
     {
-        if (command.Data == LeftData.Purged.Word())
+        if (command.Data == DataRetention.Purged.Word())
         {
             return "its data is deleted; offline nodes delete theirs as soon as they are back.";
         }
 
-        return CommandVersions.Behind(state, CommandVersions.Fourth) is null
-            ? string.Create(CultureInfo.InvariantCulture, $"its last version and its data stay until {DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs + (state.Settings.DeletedHours * MsOfHour)):yyyy-MM-dd HH:mm} UTC. 'pryvd component rollback {command.Name}' restores both, 'pryvd component delete {command.Name} --purge' deletes them now.")
+        return CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null
+            ? string.Create(CultureInfo.InvariantCulture, $"its last version and its data stay until {DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs + (state.Settings.DeletedHours * MsPerHour)):yyyy-MM-dd HH:mm} UTC. 'pryvd component rollback {command.Name}' restores both, 'pryvd component delete {command.Name} --purge' deletes them now.")
             : "its data stays on its nodes until you delete it. Once all nodes run this version of pryvd, deleted components can be restored.";
     }
 
     /// <summary>Returns the deleted components that a rollback can restore.</summary>
     public static IEnumerable<Pryv.V1.DeletedComponent> Deleted(ClusterState state) =>
-        state.Running.Deleted.Values.Where(item => state.Running.Versions.Of(item.Name).Count > 0).Select(item => Of(state, item));
+        state.Running.Deleted.Values.Where(item => state.Running.Versions.ForComponent(item.Name).Count > 0).Select(item => ToProto(state, item));
 
-    private static Pryv.V1.DeletedComponent Of(ClusterState state, DeletedComponent item) => new()
+    private static Pryv.V1.DeletedComponent ToProto(ClusterState state, DeletedComponent item) => new()
     {
         Name = item.Name,
         Version = item.Version,
-        Data = item.LeftData.Word(),
-        EndsMs = item.EndsMs,
-        Nodes = { state.Running.LeftHomes.Values.Where(home => home.Instance.Component == item.Name).Select(home => state.Nodes.Find(home.Node)?.Name).OfType<string>().Distinct() },
+        Data = item.DataRetention.Word(),
+        EndsMs = item.ExpiresMs,
+        Nodes = { state.Running.OrphanedHomes.Values.Where(home => home.Instance.Component == item.Name).Select(home => state.Nodes.Find(home.Node)?.Name).OfType<string>().Distinct() },
     };
 
     private static Pryv.V1.DeletedComponent Deleting(ClusterState state, Component component) => new()
     {
         Name = component.Name,
         Version = component.Version,
-        Data = component.LeftData.Word(),
-        EndsMs = component.LeftData == LeftData.Expires ? state.TimeMs + (state.Settings.DeletedHours * MsOfHour) : 0,
-        Nodes = { state.Running.Assignments.Of(component.Name).Where(held => held is { HomeMade: true, Spec.KeepsData: true }).Select(held => state.Nodes.Find(held.Node)?.Name).OfType<string>().Distinct() },
+        Data = component.DataRetention.Word(),
+        EndsMs = component.DataRetention == DataRetention.Expires ? state.TimeMs + (state.Settings.DeletedHours * MsPerHour) : 0,
+        Nodes = { state.Running.Assignments.ForComponent(component.Name).Where(assignment => assignment is { HomeMade: true, Spec.KeepsData: true }).Select(assignment => state.Nodes.Find(assignment.Node)?.Name).OfType<string>().Distinct() },
     };
 
-    private static Pryv.V1.ComponentVersion Of(ComponentVersion item, ComponentVersion? before)
+    private static Pryv.V1.ComponentVersion ToProto(ComponentVersion item, ComponentVersion? before)
     {
-        var diff = before is null ? null : ComponentMessages.Of(SpecDiff.OfText(before.SpecJson, item.Spec));
+        var diff = before is null ? null : ComponentMessages.ToProto(SpecDiff.FromJson(before.SpecJson, item.Spec));
         return new Pryv.V1.ComponentVersion
         {
             Version = item.Version,

@@ -25,7 +25,7 @@ internal sealed record WatchStart(ReadView View, EventPosition Position, bool Is
     {
         var position = EventFeed.Parse(since);
         var view = session.Store.Read();
-        EventFeed.RefuseGap(view, position);
+        EventFeed.ThrowIfEventsLost(view, position);
         return new WatchStart(view, position, IsFromNow: false);
     }
 

@@ -14,17 +14,17 @@ internal sealed class Watches(NodeHost host, WatchLimits limits)
 {
     private int _count;
 
-    public TimeSpan Patience => limits.Patience;
+    public TimeSpan WriteTimeout => limits.WriteTimeout;
 
     /// <summary>Runs one watch until the caller disconnects, the session ends or the daemon stops.</summary>
     public async Task RunAsync(ServerCallContext context, Func<ClusterSession, Task> watch)
     {
         try
         {
-            if (Interlocked.Increment(ref _count) > limits.AtOnce)
+            if (Interlocked.Increment(ref _count) > limits.MaxConcurrent)
             {
                 throw new RpcException(new Status(
-                    StatusCode.ResourceExhausted, $"This node already serves {limits.AtOnce} watches; close some, or watch on another node."));
+                    StatusCode.ResourceExhausted, $"This node already serves {limits.MaxConcurrent} watches; close some, or watch on another node."));
             }
 
             await watch(host.RequireSession());
@@ -43,5 +43,5 @@ internal sealed class Watches(NodeHost host, WatchLimits limits)
     public Task RunAsync<T>(ServerCallContext context, IServerStreamWriter<T> stream, string since, Func<ClusterSession, Feed<T>> feed)
         where T : class => RunAsync(context, session => feed(session).RunAsync(session, since, Writer(stream, context), context));
 
-    public PatientWriter<T> Writer<T>(IServerStreamWriter<T> stream, ServerCallContext context) => new(stream, limits.Patience, context);
+    public TimeoutStreamWriter<T> Writer<T>(IServerStreamWriter<T> stream, ServerCallContext context) => new(stream, limits.WriteTimeout, context);
 }

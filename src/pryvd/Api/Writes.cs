@@ -29,7 +29,7 @@ internal sealed class Writes(NodeHost host, LeaderCalls leader)
                 $"The request has {request.CalculateSize()} bytes, at most {MaxRequestBytes} are allowed; split it into several requests.");
         }
 
-        return leader.CallAsync<TReply>(method ?? context.Method, request, Caller.Of(context, host.RequireSession().NodeName), context.Deadline, context.CancellationToken);
+        return leader.CallAsync<TReply>(method ?? context.Method, request, Caller.Identify(context, host.RequireSession().NodeName), context.Deadline, context.CancellationToken);
     }
 
     /// <summary>Registers the leader-side handler for a method whose requests each become one command.</summary>
@@ -39,12 +39,12 @@ internal sealed class Writes(NodeHost host, LeaderCalls leader)
         {
             var envelope = RequestIds.Envelope(idOf(request), actor, cause);
             fill(request, envelope);
-            envelope.Cause = RequestIds.Signed(envelope.Cause, actor);
+            envelope.Cause = RequestIds.PrefixWithRemoteCaller(envelope.Cause, actor);
 
             // The continuation runs on the apply thread, so it must do no more than reply and write the audit entry.
             var reply = LeaderCalls.ReplyOf(await host.RequireSession().ProposeAsync(envelope).WaitAsync(cancel));
             return new WriteReply { Index = reply.Index, Versions = { reply.Versions } };
-        }, isQuick: true);
+        }, runsInline: true);
 
     /// <summary>Proposes a command on the leader and returns once it is applied locally.</summary>
     public Task<CommandReply> CommitAsync(CommandEnvelope envelope, CancellationToken cancel) =>

@@ -6,21 +6,21 @@ internal sealed class BackupSeries
     private readonly IReadOnlyList<(string Age, int Count)> _rules;
 
     /// <summary>Oldest first. An entry without a copy only occupies a slot of the policy.</summary>
-    private List<(DateTimeOffset Time, SavedCopy? Copy)> _entries;
+    private List<(DateTimeOffset Time, StoredBackup? Copy)> _entries;
 
     /// <param name="rules">The policy.</param>
     /// <param name="copies">At least one backup.</param>
     /// <param name="successors">Times of other backups. Those after the newest copy count as backups of this series.</param>
     public BackupSeries(
-        IReadOnlyList<(string Age, int Count)> rules, IEnumerable<SavedCopy> copies, IEnumerable<DateTimeOffset> successors)
+        IReadOnlyList<(string Age, int Count)> rules, IEnumerable<StoredBackup> copies, IEnumerable<DateTimeOffset> successors)
     {
         _rules = rules;
 
         // Restic stores whole seconds for our backups. The id makes the order of equal times the same in every run.
         var ordered = copies.OrderBy(copy => copy.Time).ThenBy(copy => copy.Id, StringComparer.Ordinal);
-        _entries = [.. ordered.Select(copy => (copy.Time, (SavedCopy?)copy))];
+        _entries = [.. ordered.Select(copy => (copy.Time, (StoredBackup?)copy))];
         Newest = _entries[^1].Copy!;
-        _entries.AddRange(successors.Where(time => time > Newest.Time).Order().Select(time => (time, (SavedCopy?)null)));
+        _entries.AddRange(successors.Where(time => time > Newest.Time).Order().Select(time => (time, (StoredBackup?)null)));
     }
 
     /// <summary>Whether each scheduled backup adds an entry.</summary>
@@ -31,7 +31,7 @@ internal sealed class BackupSeries
 
     public required TimeSpan MinAgeOfNewest { get; init; }
 
-    private SavedCopy Newest { get; }
+    private StoredBackup Newest { get; }
 
     public void AddScheduled(DateTimeOffset time)
     {
@@ -50,7 +50,7 @@ internal sealed class BackupSeries
     /// last seven days that have one, and the oldest backup while it has slots left, as restic 0.16 and later do.
     /// Backups dated after <paramref name="now"/> come from a wrong clock: they are kept and occupy no slot.
     /// </summary>
-    public List<SavedCopy> Thin(DateTimeOffset now)
+    public List<StoredBackup> Thin(DateTimeOffset now)
     {
         var past = _entries.FindLastIndex(entry => entry.Time <= now) + 1;
         var isKept = new bool[_entries.Count];
@@ -74,8 +74,8 @@ internal sealed class BackupSeries
         // Backups of other series may displace the newest backup. It is the most useful one, so it goes last.
         var keepsNewest = now - Newest.Time < MinAgeOfNewest
             || (AgesWithOthers && _entries.Where((entry, index) => isKept[index] && entry.Copy is not null).Any());
-        var expired = new List<SavedCopy>();
-        var kept = new List<(DateTimeOffset, SavedCopy?)>(_entries.Count + 1);
+        var expired = new List<StoredBackup>();
+        var kept = new List<(DateTimeOffset, StoredBackup?)>(_entries.Count + 1);
         foreach (var (index, entry) in _entries.Index())
         {
             if (isKept[index] || (keepsNewest && ReferenceEquals(entry.Copy, Newest)))

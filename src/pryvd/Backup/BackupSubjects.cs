@@ -20,10 +20,10 @@ public sealed record BackupSubjects(IReadOnlyList<string> Scheduled, IReadOnlyLi
     public static BackupSubjects Create(IEnumerable<InstanceId> scheduled, IEnumerable<InstanceId> unscheduled) =>
         new(Ranges(scheduled), Ranges(unscheduled));
 
-    /// <param name="subject">As in <see cref="SavedCopy.Subject"/>.</param>
+    /// <param name="subject">As in <see cref="StoredBackup.Subject"/>.</param>
     public SubjectStatus StatusOf(string subject)
     {
-        if (subject == SavedCopy.ClusterSubject)
+        if (subject == StoredBackup.ClusterSubject)
         {
             return SubjectStatus.Scheduled;
         }

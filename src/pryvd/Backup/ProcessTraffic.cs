@@ -7,18 +7,18 @@ namespace Pryvd.Backup;
 internal sealed class ProcessTraffic(int process)
 {
     /// <summary>Less I/O than this counts as idle, because a stalled restic still writes its progress output.</summary>
-    private const long Least = 1 << 20;
+    private const long MinProgressBytes = 1 << 20;
 
-    private long _known;
+    private long _lastBytes;
     private long _since = Stopwatch.GetTimestamp();
 
     /// <summary>Returns how long the process has done almost no I/O.</summary>
-    public TimeSpan Silence()
+    public TimeSpan IdleTime()
     {
         var moved = Count("rchar:") + Count("wchar:");
-        if (moved is null || moved - _known >= Least)
+        if (moved is null || moved - _lastBytes >= MinProgressBytes)
         {
-            (_known, _since) = (moved ?? _known, Stopwatch.GetTimestamp());
+            (_lastBytes, _since) = (moved ?? _lastBytes, Stopwatch.GetTimestamp());
         }
 
         return Stopwatch.GetElapsedTime(_since);
@@ -34,7 +34,7 @@ internal sealed class ProcessTraffic(int process)
             var line = File.ReadLines($"/proc/{process}/io").FirstOrDefault(line => line.StartsWith(name, StringComparison.Ordinal));
             return line is null ? null : long.Parse(line.AsSpan(name.Length), NumberStyles.AllowLeadingWhite, CultureInfo.InvariantCulture);
         }
-        catch (Exception unknown) when (unknown is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             return null;
         }

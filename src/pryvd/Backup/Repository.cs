@@ -1,13 +1,13 @@
 namespace Pryvd.Backup;
 
 /// <summary>A backup repository and everything that restic needs to open it.</summary>
-/// <param name="Place">The location for display, without a password.</param>
+/// <param name="Location">The location for display, without a password.</param>
 /// <param name="Environment">Restic's variables for the location, key and credentials. They are never put on a command
 /// line.</param>
 /// <param name="Options">Additional arguments, without secrets.</param>
-public sealed record Repository(string Place, IReadOnlyDictionary<string, string> Environment, IReadOnlyList<string> Options)
+public sealed record Repository(string Location, IReadOnlyDictionary<string, string> Environment, IReadOnlyList<string> Options)
 {
-    public const string PlaceVariable = "RESTIC_REPOSITORY";
+    public const string LocationVariable = "RESTIC_REPOSITORY";
 
     public const string KeyVariable = "RESTIC_PASSWORD";
 
@@ -18,5 +18,5 @@ public sealed record Repository(string Place, IReadOnlyDictionary<string, string
     /// Whether restic inherits this process's environment. False for the cluster's repository, because a key or proxy set in an
     /// operator's shell does not exist on the nodes that make the backups.
     /// </summary>
-    public bool TakesSurroundings { get; init; }
+    public bool InheritsEnvironment { get; init; }
 }

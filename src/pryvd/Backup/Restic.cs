@@ -10,117 +10,117 @@ namespace Pryvd.Backup;
 internal sealed class Restic(Repository repository)
 {
     /// <summary>Exit code for a backup that was stored but lacks unreadable files.</summary>
-    private const int Incomplete = 3;
+    private const int IncompleteExitCode = 3;
 
-    private const int MaxErrors = 4_096;
+    private const int MaxErrorLength = 4_096;
 
     /// <summary>Time that restic gets to remove its locks after SIGTERM.</summary>
-    private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StopGracePeriod = TimeSpan.FromSeconds(10);
 
     /// <summary>Timeout for opening any kind of repository.</summary>
-    public static readonly TimeSpan LongestOpening = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan OpenTimeout = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan Pace = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan LockPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LockRetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// How long to wait for an exclusive lock of another process, such as a prune. Running processes renew their locks. Restic
     /// treats a lock as stale after 30 minutes without renewal, even one from another machine.
     /// </summary>
-    private static readonly TimeSpan LockPatience = TimeSpan.FromMinutes(35);
+    private static readonly TimeSpan LockTimeout = TimeSpan.FromMinutes(35);
 
     /// <summary>The only inherited environment variables. Restic needs them to find programs and folders.</summary>
-    private static readonly string[] Surroundings = ["PATH", "HOME", "USER", "TMPDIR", "XDG_CACHE_HOME", "DOTNET_ROOT"];
+    private static readonly string[] InheritedVariables = ["PATH", "HOME", "USER", "TMPDIR", "XDG_CACHE_HOME", "DOTNET_ROOT"];
 
     /// <summary>
     /// Timeout for the whole command. Restic itself waits forever for a server that accepts a connection and never responds.
     /// </summary>
-    public TimeSpan Patience { get; init; } = Timeout.InfiniteTimeSpan;
+    public TimeSpan RunTimeout { get; init; } = Timeout.InfiniteTimeSpan;
 
     /// <summary>
     /// How long restic may do no I/O. This matches how long restic itself retries when a repository returns errors.
     /// </summary>
-    public TimeSpan LongestSilence { get; init; } = TimeSpan.FromMinutes(15);
+    public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(15);
 
     /// <summary>Called every few seconds with the process id.</summary>
-    public Action<int> Look { get; init; } = _ => { };
+    public Action<int> OnPoll { get; init; } = _ => { };
 
     /// <summary>Called once if restic has to wait for another process's lock.</summary>
-    public Action<string> Say { get; init; } = _ => { };
+    public Action<string> ReportWaiting { get; init; } = _ => { };
 
     /// <summary>Text for restic's standard input. Unlike arguments, it is not visible to other local users.</summary>
     public string Input { get; init; } = "";
 
     /// <summary>Whether to abort a backup at the first unreadable file, before restic stores it without that file.</summary>
-    public bool EndsAtUnread { get; init; }
+    public bool AbortsOnUnreadable { get; init; }
 
     /// <param name="arguments">A restic command and its arguments.</param>
     /// <param name="folder">The working directory.</param>
-    /// <param name="hear">Receives each line of standard output.</param>
+    /// <param name="onOutput">Receives each line of standard output.</param>
     /// <returns>Restic's errors about unreadable files that the backup lacks, or an empty string.</returns>
     /// <exception cref="ResticException">Restic failed.</exception>
-    public async Task<string> RunAsync(IReadOnlyList<string> arguments, string folder, Action<string> hear, CancellationToken cancel)
+    public async Task<string> RunAsync(IReadOnlyList<string> arguments, string folder, Action<string> onOutput, CancellationToken cancel)
     {
-        for (var (began, tries) = (Stopwatch.GetTimestamp(), 0); ; tries++)
+        for (var (started, tries) = (Stopwatch.GetTimestamp(), 0); ; tries++)
         {
             try
             {
-                return await OnceAsync(arguments, folder, hear, cancel);
+                return await RunOnceAsync(arguments, folder, onOutput, cancel);
             }
-            catch (ResticException closed) when (closed.IsReadOnly && OnlyReads(arguments))
+            catch (ResticException readOnly) when (readOnly.IsReadOnly && OnlyReads(arguments))
             {
                 // The lock only protects against deletion, and a read-only repository cannot be deleted from.
                 arguments = [.. arguments, "--no-lock"];
             }
-            catch (ResticException busy) when (busy.IsLocked && Stopwatch.GetElapsedTime(began) < LockPatience)
+            catch (ResticException busy) when (busy.IsLocked && Stopwatch.GetElapsedTime(started) < LockTimeout)
             {
                 if (tries == 1)
                 {
-                    Say($"waiting for another process to finish with {repository.Place}");
+                    ReportWaiting($"waiting for another process to finish with {repository.Location}");
                 }
 
                 // The command has changed nothing yet. Unlock removes only the locks of dead processes.
-                await OnceAsync(["unlock"], "/", _ => { }, cancel);
-                await Task.Delay(LockPause, cancel);
+                await RunOnceAsync(["unlock"], "/", _ => { }, cancel);
+                await Task.Delay(LockRetryDelay, cancel);
             }
         }
     }
 
     private static bool OnlyReads(IReadOnlyList<string> arguments) => arguments[0] is "cat" or "restore" or "snapshots" or "stats" && !arguments.Contains("--no-lock");
 
-    private async Task<string> OnceAsync(IReadOnlyList<string> arguments, string folder, Action<string> hear, CancellationToken given)
+    private async Task<string> RunOnceAsync(IReadOnlyList<string> arguments, string folder, Action<string> onOutput, CancellationToken callerToken)
     {
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(given);
-        over.CancelAfter(Patience);
-        var cancel = over.Token;
+        using var abort = CancellationTokenSource.CreateLinkedTokenSource(callerToken);
+        abort.CancelAfter(RunTimeout);
+        var cancel = abort.Token;
         using var process = Start([.. repository.Options, .. arguments], folder);
-        var (errors, isReadOnly, isUnread, patience) = (new StringBuilder(), false, false, Patience);
+        var (errors, isReadOnly, isUnreadable, timeout) = (new StringBuilder(), false, false, RunTimeout);
         var isDeletionRefused = false;
-        var listening = Task.WhenAll(ReadAsync(process.StandardOutput, hear), ReadAsync(process.StandardError, line =>
+        var listening = Task.WhenAll(ReadAsync(process.StandardOutput, onOutput), ReadAsync(process.StandardError, line =>
         {
-            Keep(errors, line);
-            isDeletionRefused |= arguments[0] is "forget" or "prune" && ResticWords.IsDeletionRefused(line);
+            AppendError(errors, line);
+            isDeletionRefused |= arguments[0] is "forget" or "prune" && ResticOutput.IsDeletionRefused(line);
 
             // Stop early, because restic would retry the write for 15 minutes.
-            isReadOnly |= ResticWords.IsReadOnly(line);
-            isUnread |= EndsAtUnread && ResticWords.IsUnread(line);
-            if (isReadOnly || isUnread)
+            isReadOnly |= ResticOutput.IsReadOnly(line);
+            isUnreadable |= AbortsOnUnreadable && ResticOutput.IsUnreadableFile(line);
+            if (isReadOnly || isUnreadable)
             {
-                over.Cancel();
+                abort.Cancel();
             }
         }));
         try
         {
-            await GiveAsync(process.StandardInput);
+            await WriteInputAsync(process.StandardInput);
             var traffic = new ProcessTraffic(process.Id);
-            for (var ended = process.WaitForExitAsync(cancel); await Task.WhenAny(ended, Task.Delay(Pace, cancel)) != ended && !cancel.IsCancellationRequested;)
+            for (var ended = process.WaitForExitAsync(cancel); await Task.WhenAny(ended, Task.Delay(PollInterval, cancel)) != ended && !cancel.IsCancellationRequested;)
             {
-                Look(process.Id);
-                if (traffic.Silence() > LongestSilence)
+                OnPoll(process.Id);
+                if (traffic.IdleTime() > IdleTimeout)
                 {
-                    patience = LongestSilence;
-                    await over.CancelAsync();
+                    timeout = IdleTimeout;
+                    await abort.CancelAsync();
                 }
             }
 
@@ -128,20 +128,20 @@ internal sealed class Restic(Repository repository)
         }
         catch (OperationCanceledException)
         {
-            await EndAsync(process);
-            given.ThrowIfCancellationRequested();
+            await TerminateAsync(process);
+            callerToken.ThrowIfCancellationRequested();
             await listening;
-            if (isUnread)
+            if (isUnreadable)
             {
                 return errors.ToString();
             }
 
             if (isReadOnly)
             {
-                throw new ResticException($"{repository.Place} is read-only, so nothing can be saved or deleted there.") { IsReadOnly = true };
+                throw new ResticException($"{repository.Location} is read-only, so nothing can be saved or deleted there.") { IsReadOnly = true };
             }
 
-            throw new ResticException(ResticWords.Silent(errors.ToString(), repository.Place, patience));
+            throw new ResticException(ResticOutput.ExplainTimeout(errors.ToString(), repository.Location, timeout));
         }
 
         await listening;
@@ -149,23 +149,23 @@ internal sealed class Restic(Repository repository)
         {
             // Restic ignores some failed deletions, and has exit code 3 for others.
             _ when isDeletionRefused => throw new ResticException(
-                $"Deleting data at {repository.Place} failed, so it is still there. Check whether the server permits deletions. "
-                + $"restic said: {Model.BackupSettings.Masked(ResticWords.Last(errors.ToString()))}"),
+                $"Deleting data at {repository.Location} failed, so it is still there. Check whether the server permits deletions. "
+                + $"restic said: {Model.BackupSettings.MaskPasswords(ResticOutput.Tail(errors.ToString()))}"),
             0 => "",
-            Incomplete when arguments[0] == "backup" => errors.ToString(),
-            _ => throw new ResticException(ResticWords.Explain(errors.ToString(), repository.Place)) { IsMissing = ResticWords.IsMissing(errors.ToString()), IsLocked = ResticWords.IsLocked(errors.ToString()) },
+            IncompleteExitCode when arguments[0] == "backup" => errors.ToString(),
+            _ => throw new ResticException(ResticOutput.Explain(errors.ToString(), repository.Location)) { IsMissing = ResticOutput.IsMissing(errors.ToString()), IsLocked = ResticOutput.IsLocked(errors.ToString()) },
         };
     }
 
     /// <summary>Formats a time for restic's arguments. Restic reads it as local time, and always runs with TZ=UTC.</summary>
-    public static string Time(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
+    public static string FormatTime(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
 
     /// <summary>Waits until no other process holds an exclusive lock on the repository.</summary>
     /// <exception cref="ResticException">The repository cannot be opened, or stays locked for too long.</exception>
-    public Task WaitAsync(CancellationToken cancel) => AskAsync(["cat", "config"], cancel);
+    public Task WaitAsync(CancellationToken cancel) => QueryAsync(["cat", "config"], cancel);
 
     /// <summary>Runs a command with short output and returns that output.</summary>
-    public async Task<string> AskAsync(IReadOnlyList<string> arguments, CancellationToken cancel)
+    public async Task<string> QueryAsync(IReadOnlyList<string> arguments, CancellationToken cancel)
     {
         var answer = new StringBuilder();
         await RunAsync(arguments, "/", line => answer.AppendLine(line), cancel);
@@ -201,11 +201,11 @@ internal sealed class Restic(Repository repository)
     /// Returns whether a variable must be removed from restic's environment. Some forms override ours: RESTIC_PASSWORD_FILE takes
     /// precedence over RESTIC_PASSWORD.
     /// </summary>
-    private bool IsForeign(string variable) => repository.TakesSurroundings
+    private bool IsForeign(string variable) => repository.InheritsEnvironment
         ? repository.Environment.Keys.Any(name => variable == $"{name}_FILE" || variable == $"{name}_COMMAND")
-        : !Surroundings.Contains(variable);
+        : !InheritedVariables.Contains(variable);
 
-    private async Task GiveAsync(StreamWriter input)
+    private async Task WriteInputAsync(StreamWriter input)
     {
         try
         {
@@ -227,18 +227,18 @@ internal sealed class Restic(Repository repository)
     }
 
     /// <summary>Keeps only the end of the error output, which usually names the cause.</summary>
-    private static void Keep(StringBuilder errors, string line)
+    private static void AppendError(StringBuilder errors, string line)
     {
-        if (ResticWords.Said(line) is { } said)
+        if (ResticOutput.ErrorText(line) is { } message)
         {
-            errors.AppendLine(said);
-            errors.Remove(0, Math.Max(0, errors.Length - MaxErrors));
+            errors.AppendLine(message);
+            errors.Remove(0, Math.Max(0, errors.Length - MaxErrorLength));
         }
     }
 
-    private static async Task EndAsync(Process process)
+    private static async Task TerminateAsync(Process process)
     {
-        using var patience = new CancellationTokenSource(Farewell);
+        using var timeout = new CancellationTokenSource(StopGracePeriod);
         try
         {
             if (OperatingSystem.IsLinux())
@@ -250,7 +250,7 @@ internal sealed class Restic(Repository repository)
                 process.Kill();
             }
 
-            await process.WaitForExitAsync(patience.Token);
+            await process.WaitForExitAsync(timeout.Token);
         }
         catch (OperationCanceledException)
         {

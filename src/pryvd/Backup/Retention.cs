@@ -6,7 +6,7 @@ namespace Pryvd.Backup;
 public static class Retention
 {
     /// <summary>About eleven years of hourly backups. A policy that retains backups for longer gets no expiry date.</summary>
-    private const int MostFuture = 100_000;
+    private const int MaxSimulatedBackups = 100_000;
 
     /// <summary>The last backup of a deleted component, and the last incomplete one, are kept at least this long.</summary>
     private static readonly TimeSpan MinAgeOfLast = TimeSpan.FromDays(30);
@@ -16,7 +16,7 @@ public static class Retention
     /// <param name="copies">All backups of one cluster.</param>
     /// <param name="subjects">The instances that the cluster has.</param>
     /// <param name="now">The cluster's time.</param>
-    public static IReadOnlyList<SavedCopy> Expired(string keep, IReadOnlyList<SavedCopy> copies, BackupSubjects subjects, DateTimeOffset now) =>
+    public static IReadOnlyList<StoredBackup> Expired(string keep, IReadOnlyList<StoredBackup> copies, BackupSubjects subjects, DateTimeOffset now) =>
         keep.Length == 0 ? [] : [.. AllSeries(keep, copies, subjects).SelectMany(series => series.Thin(now))];
 
     /// <summary>Predicts when each backup is deleted, by applying the policy after each scheduled backup.</summary>
@@ -26,11 +26,11 @@ public static class Retention
     /// <param name="now">The cluster's time.</param>
     /// <returns>The times by backup id. Backups that the schedule never deletes are absent.</returns>
     public static IReadOnlyDictionary<string, DateTimeOffset> ExpiryTimes(
-        BackupSettings settings, IReadOnlyList<SavedCopy> copies, BackupSubjects subjects, DateTimeOffset now)
+        BackupSettings settings, IReadOnlyList<StoredBackup> copies, BackupSubjects subjects, DateTimeOffset now)
     {
         var times = new Dictionary<string, DateTimeOffset>(StringComparer.Ordinal);
         var open = settings.Keep.Length == 0 ? [] : AllSeries(settings.Keep, copies, subjects);
-        foreach (var time in Schedule.After(settings, now).Take(MostFuture))
+        foreach (var time in BackupSchedule.After(settings, now).Take(MaxSimulatedBackups))
         {
             if (open.Count == 0)
             {
@@ -49,9 +49,9 @@ public static class Retention
         return times;
     }
 
-    private static List<BackupSeries> AllSeries(string keep, IReadOnlyList<SavedCopy> copies, BackupSubjects subjects)
+    private static List<BackupSeries> AllSeries(string keep, IReadOnlyList<StoredBackup> copies, BackupSubjects subjects)
     {
-        var rules = BackupSettings.Kept(keep).ToList();
+        var rules = BackupSettings.ParseRetention(keep).ToList();
         var complete = copies.Where(copy => !copy.IsIncomplete).ToLookup(copy => copy.Subject, copy => copy.Time);
         var all = new List<BackupSeries>();
         foreach (var group in copies.GroupBy(copy => (copy.Subject, copy.IsIncomplete)))
@@ -63,7 +63,7 @@ public static class Retention
             IEnumerable<DateTimeOffset> successors = [];
             if (isGone)
             {
-                successors = complete[SavedCopy.ClusterSubject];
+                successors = complete[StoredBackup.ClusterSubject];
             }
             else if (group.Key.IsIncomplete)
             {

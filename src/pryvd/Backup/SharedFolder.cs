@@ -11,15 +11,15 @@ public static class SharedFolder
     /// <summary>The restic file whose content is unique to each repository.</summary>
     private const string Config = "config";
 
-    private const int MostBytes = 64 << 10;
+    private const int MaxConfigBytes = 64 << 10;
 
     /// <summary>Returns a hash that identifies the repository in a local folder, or null if there is none.</summary>
-    public static string? MarkOf(string folder)
+    public static string? FingerprintOf(string folder)
     {
         try
         {
             var path = Path.Combine(folder, Config);
-            if (!Path.IsPathRooted(folder) || !IsFile(path) || new FileInfo(path).Length > MostBytes)
+            if (!Path.IsPathRooted(folder) || !IsFile(path) || new FileInfo(path).Length > MaxConfigBytes)
             {
                 return null;
             }
@@ -33,5 +33,5 @@ public static class SharedFolder
     }
 
     /// <summary>Only regular files are read, because reading something like a named pipe could block.</summary>
-    private static bool IsFile(string path) => OperatingSystem.IsLinux() ? FileFacts.OfPath(path) is { IsFile: true } : File.Exists(path);
+    private static bool IsFile(string path) => OperatingSystem.IsLinux() ? FileStat.FromPath(path) is { IsFile: true } : File.Exists(path);
 }

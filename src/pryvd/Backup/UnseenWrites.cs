@@ -35,7 +35,7 @@ internal sealed class UnseenWrites
     /// Must be called after the backup. Sets the access time of changed files, which also updates their ctime. Content, mode and
     /// mtime are unchanged.
     /// </summary>
-    public void Mark()
+    public void TouchChangedFiles()
     {
         if (!Directory.Exists(_folder))
         {

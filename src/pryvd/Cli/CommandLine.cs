@@ -14,22 +14,22 @@ public static class CommandLine
     private static readonly ParserConfiguration _parser = new() { ResponseFileTokenReplacer = null };
 
     /// <summary>Runs a command in this process; the first SIGINT or SIGTERM asks it to end, the second ends the process.</summary>
-    public static async Task<int> Run(string[] args, CliParts? parts)
+    public static async Task<int> Run(string[] args, DaemonEntryPoints? entryPoints)
     {
         using var stop = new CancellationTokenSource();
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => Stop(signal, stop));
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => Stop(signal, stop));
-        return await Run(args, Terminal.OfProcess(), parts, stop.Token);
+        return await Run(args, Terminal.ForCurrentProcess(), entryPoints, stop.Token);
     }
 
     /// <summary>Runs a command with the given streams.</summary>
-    /// <param name="parts">Null for the client-only build, on platforms that cannot run a daemon.</param>
-    public static async Task<int> Run(IReadOnlyList<string> args, Terminal terminal, CliParts? parts, CancellationToken stop)
+    /// <param name="entryPoints">Null for the client-only build, on platforms that cannot run a daemon.</param>
+    public static async Task<int> Run(IReadOnlyList<string> args, Terminal terminal, DaemonEntryPoints? entryPoints, CancellationToken stop)
     {
         try
         {
             var line = Synonyms.Translate(args);
-            var parsed = CommandTree.Create(terminal, parts, line.FirstOrDefault()).Parse(line, _parser);
+            var parsed = CommandTree.Create(terminal, entryPoints, line.FirstOrDefault()).Parse(line, _parser);
             if (UsageError.In(parsed, line) is { } error)
             {
                 return Report.Failure(terminal, error);
@@ -46,7 +46,7 @@ public static class CommandLine
         }
         catch (Exception e)
         {
-            return Report.Failure(terminal, Failure.Of(e));
+            return Report.Failure(terminal, Failure.FromException(e));
         }
     }
 

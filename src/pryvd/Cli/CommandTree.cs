@@ -12,11 +12,11 @@ namespace Pryvd.Cli;
 /// <summary>All commands of pryvd. A new verb is one file in Verbs/ and one line here.</summary>
 internal static class CommandTree
 {
-    private static readonly (string Name, Func<Kit, Verb> Create)[] Verbs =
+    private static readonly (string Name, Func<GlobalOptions, Verb> Create)[] Verbs =
     [
-        ("dev", kit => kit.HasDaemon ? DevVerb.Create(kit) : Verb.Elsewhere("dev")),
-        ("run", kit => kit.HasDaemon ? RunVerb.Create(kit) : Verb.Elsewhere("run")),
-        ("guard", kit => kit.HasDaemon ? GuardVerb.Create(kit) : Verb.Elsewhere("guard")),
+        ("dev", globals => globals.HasDaemon ? DevVerb.Create(globals) : Verb.LinuxOnly("dev")),
+        ("run", globals => globals.HasDaemon ? RunVerb.Create(globals) : Verb.LinuxOnly("run")),
+        ("guard", globals => globals.HasDaemon ? GuardVerb.Create(globals) : Verb.LinuxOnly("guard")),
         ("init", InitVerb.Create),
         ("join", JoinVerb.Create),
         ("leave", LeaveVerb.Create),
@@ -47,13 +47,13 @@ internal static class CommandTree
         ("version", VersionVerb.Create),
         ("stream", StreamVerb.Create),
         (SshPipe.Verb, ConnectVerb.Create),
-        (BackupOrder.Verb, kit => kit.HasDaemon ? BackupWorkVerb.Create(kit) : Verb.Elsewhere(BackupOrder.Verb)),
-        (LeftTakeOver.Verb, kit => kit.HasDaemon ? TakeOverEndVerb.Create(kit) : Verb.Elsewhere(LeftTakeOver.Verb)),
-        (HotSource.Verb, kit => kit.HasDaemon ? ChangedBlocksVerb.Create(kit) : Verb.Elsewhere(HotSource.Verb)),
+        (BackupTaskSpec.Verb, globals => globals.HasDaemon ? BackupWorkVerb.Create(globals) : Verb.LinuxOnly(BackupTaskSpec.Verb)),
+        (TakeOverRecovery.Verb, globals => globals.HasDaemon ? TakeOverEndVerb.Create(globals) : Verb.LinuxOnly(TakeOverRecovery.Verb)),
+        (HotSource.Verb, globals => globals.HasDaemon ? ChangedBlocksVerb.Create(globals) : Verb.LinuxOnly(HotSource.Verb)),
     ];
 
     /// <summary>Read-only verbs, and verbs that run until they are stopped.</summary>
-    private static readonly HashSet<string> Showing =
+    private static readonly HashSet<string> ReadOnlyVerbs =
     [
         "check-config", "completion", "dev", "diff", "digest", "explain", "export", "get", "guard", "history", "inspect", "list", "logs", "man", "peers", "plan", "render", "resolve", "run",
         "show", "status", "top", "traffic", "ui", "version", "watch",
@@ -64,14 +64,14 @@ internal static class CommandTree
     /// without building unused verbs.
     /// </summary>
     /// <param name="first">The first word of the command line.</param>
-    public static RootCommand Create(Terminal terminal, CliParts? parts, string? first = null)
+    public static RootCommand Create(Terminal terminal, DaemonEntryPoints? entryPoints, string? first = null)
     {
-        var kit = new Kit(terminal, parts);
-        var root = new RootCommand("A cluster that remembers.") { kit.Output, kit.Socket, kit.Context, kit.Timeout };
+        var globals = new GlobalOptions(terminal, entryPoints);
+        var root = new RootCommand("A cluster that remembers.") { globals.Output, globals.Socket, globals.Context, globals.Timeout };
         var isNoun = Verbs.Any(verb => verb.Name == first);
         foreach (var verb in Verbs.Where(verb => !isNoun || verb.Name == first))
         {
-            root.Add(WithYes(verb.Create(kit)));
+            root.Add(WithYes(verb.Create(globals)));
         }
 
         root.SetAction(parsed => RootHelp.Print(root, parsed.InvocationConfiguration.Output));
@@ -86,7 +86,7 @@ internal static class CommandTree
     private static Verb WithYes(Verb verb)
     {
         verb.Subcommands.OfType<Verb>().ToList().ForEach(child => WithYes(child));
-        if (verb is { Subcommands.Count: 0, Hidden: false } && !Showing.Contains(verb.Name) && verb.Options.All(option => option.Name != "--yes"))
+        if (verb is { Subcommands.Count: 0, Hidden: false } && !ReadOnlyVerbs.Contains(verb.Name) && verb.Options.All(option => option.Name != "--yes"))
         {
             var yes = Flags.Yes();
             yes.Hidden = true;
@@ -96,57 +96,57 @@ internal static class CommandTree
         return verb;
     }
 
-    private static Verb Tokens(Kit kit) => Noun(
-        "token", "Tokens that admit one node each", TokenCreate.Create(kit), TokenList.Create(kit), TokenRevoke.Create(kit));
+    private static Verb Tokens(GlobalOptions globals) => Noun(
+        "token", "Tokens that admit one node each", TokenCreate.Create(globals), TokenList.Create(globals), TokenRevoke.Create(globals));
 
-    private static Verb Contexts(Kit kit) => Noun(
-        "context", "Clusters that commands can go to, also over ssh", ContextAdd.Create(kit), ContextUse.Create(kit), ContextList.Create(kit), ContextRemove.Create(kit));
+    private static Verb Contexts(GlobalOptions globals) => Noun(
+        "context", "Clusters that commands can go to, also over ssh", ContextAdd.Create(globals), ContextUse.Create(globals), ContextList.Create(globals), ContextRemove.Create(globals));
 
-    private static Verb Routes(Kit kit) => Noun(
-        "route", "Which healthy instance answers for a host name", RouteList.Create(kit), RouteWatch.Create(kit));
+    private static Verb Routes(GlobalOptions globals) => Noun(
+        "route", "Which healthy instance answers for a host name", RouteList.Create(globals), RouteWatch.Create(globals));
 
-    private static Verb Events(Kit kit) => Noun(
-        "event", "What changed, when, by whom and why", EventList.Create(kit), EventWatch.Create(kit));
+    private static Verb Events(GlobalOptions globals) => Noun(
+        "event", "What changed, when, by whom and why", EventList.Create(globals), EventWatch.Create(globals));
 
-    private static Verb Notifications(Kit kit) => Noun(
-        "notify", "Who is notified of alerts", NotifyList.Create(kit), NotifyTest.Create(kit), NotifySilence.Create(kit));
+    private static Verb Notifications(GlobalOptions globals) => Noun(
+        "notify", "Who is notified of alerts", NotifyList.Create(globals), NotifyTest.Create(globals), NotifySilence.Create(globals));
 
-    private static Verb Snapshots(Kit kit) => Noun(
-        "snapshot", "Copies of the cluster's state", SnapshotSave.Create(kit), kit.HasDaemon ? SnapshotInspect.Create(kit) : Verb.Elsewhere("inspect"), kit.HasDaemon ? SnapshotRestore.Create(kit) : Verb.Elsewhere("restore"));
+    private static Verb Snapshots(GlobalOptions globals) => Noun(
+        "snapshot", "Copies of the cluster's state", SnapshotSave.Create(globals), globals.HasDaemon ? SnapshotInspect.Create(globals) : Verb.LinuxOnly("inspect"), globals.HasDaemon ? SnapshotRestore.Create(globals) : Verb.LinuxOnly("restore"));
 
-    private static Verb Data(Kit kit) => Noun(
-        "data", "All copies of instances' data", DataList.Create(kit), DataRestore.Create(kit), DataDelete.Create(kit));
+    private static Verb Data(GlobalOptions globals) => Noun(
+        "data", "All copies of instances' data", DataList.Create(globals), DataRestore.Create(globals), DataDelete.Create(globals));
 
-    private static Verb Backups(Kit kit) => Noun(
-        "backup", "Copies of instances' data and of the cluster's state", BackupSetup.Create(kit), BackupCreate.Create(kit), BackupList.Create(kit), BackupVerify.Create(kit), BackupRestore.Create(kit), BackupForget.Create(kit));
+    private static Verb Backups(GlobalOptions globals) => Noun(
+        "backup", "Copies of instances' data and of the cluster's state", BackupSetup.Create(globals), BackupCreate.Create(globals), BackupList.Create(globals), BackupVerify.Create(globals), BackupRestore.Create(globals), BackupForget.Create(globals));
 
-    private static Verb Nodes(Kit kit) => Noun(
+    private static Verb Nodes(GlobalOptions globals) => Noun(
         "node", "The machines of the cluster",
-        NodeList.Create(kit), NodeShow.Create(kit), NodeCommission.Create(kit), NodeDecommission.Create(kit), NodeCordon.Create(kit),
-        NodeDrain.Create(kit), NodeMaintenance.Create(kit), NodeRestore.Create(kit), NodeRoll.Create(kit), NodePlan.Create(kit), NodeTag.Create(kit), NodeWatch.Create(kit));
+        NodeList.Create(globals), NodeShow.Create(globals), NodeCommission.Create(globals), NodeDecommission.Create(globals), NodeCordon.Create(globals),
+        NodeDrain.Create(globals), NodeMaintenance.Create(globals), NodeRestore.Create(globals), NodeRoll.Create(globals), NodePlan.Create(globals), NodeTag.Create(globals), NodeWatch.Create(globals));
 
-    private static Verb Jobs(Kit kit) => Noun(
+    private static Verb Jobs(GlobalOptions globals) => Noun(
         "job", "Long operations, which survive a change of leader",
-        JobList.Create(kit), JobShow.Create(kit), JobWatch.Create(kit), JobCancel.Create(kit), JobApprove.Create(kit));
+        JobList.Create(globals), JobShow.Create(globals), JobWatch.Create(globals), JobCancel.Create(globals), JobApprove.Create(globals));
 
-    private static Verb Vars(Kit kit) => Noun(
+    private static Verb Vars(GlobalOptions globals) => Noun(
         "var", "Extra-vars of the cluster, its groups, nodes and components",
-        VarSet.Create(kit), VarGet.Create(kit), VarList.Create(kit), VarHistory.Create(kit), VarDelete.Create(kit), VarRollback.Create(kit), VarResolve.Create(kit),
-        VarWatch.Create(kit), VarImport.Create(kit), VarExport.Create(kit), VarGenerate.Create(kit));
+        VarSet.Create(globals), VarGet.Create(globals), VarList.Create(globals), VarHistory.Create(globals), VarDelete.Create(globals), VarRollback.Create(globals), VarResolve.Create(globals),
+        VarWatch.Create(globals), VarImport.Create(globals), VarExport.Create(globals), VarGenerate.Create(globals));
 
-    private static Verb Components(Kit kit) => Noun(
+    private static Verb Components(GlobalOptions globals) => Noun(
         "component", "What runs on the cluster",
-        ComponentPlan.Create(kit), ComponentApply.Create(kit), ComponentList.Create(kit), ComponentShow.Create(kit), ComponentScale.Create(kit), ComponentStop.Create(kit),
-        ComponentStart.Create(kit), ComponentRestart.Create(kit), ComponentTrigger.Create(kit), ComponentDelete.Create(kit), ComponentExplain.Create(kit), ComponentRender.Create(kit), ComponentHistory.Create(kit), ComponentDiff.Create(kit), ComponentRollback.Create(kit),
-        ComponentPause.Create(kit), ComponentResume.Create(kit), ComponentPromote.Create(kit), ComponentMove.Create(kit), ComponentFailover.Create(kit), ComponentSwitchover.Create(kit),
-        ComponentAdopt.Create(kit), ComponentForgetData.Create(kit), ComponentImport.Create(kit), kit.HasDaemon ? ComponentTakeOver.Create(kit) : Verb.Elsewhere("take-over"), ComponentExport.Create(kit));
+        ComponentPlan.Create(globals), ComponentApply.Create(globals), ComponentList.Create(globals), ComponentShow.Create(globals), ComponentScale.Create(globals), ComponentStop.Create(globals),
+        ComponentStart.Create(globals), ComponentRestart.Create(globals), ComponentTrigger.Create(globals), ComponentDelete.Create(globals), ComponentExplain.Create(globals), ComponentRender.Create(globals), ComponentHistory.Create(globals), ComponentDiff.Create(globals), ComponentRollback.Create(globals),
+        ComponentPause.Create(globals), ComponentResume.Create(globals), ComponentPromote.Create(globals), ComponentMove.Create(globals), ComponentFailover.Create(globals), ComponentSwitchover.Create(globals),
+        ComponentAdopt.Create(globals), ComponentForgetData.Create(globals), ComponentImport.Create(globals), globals.HasDaemon ? ComponentTakeOver.Create(globals) : Verb.LinuxOnly("take-over"), ComponentExport.Create(globals));
 
-    private static Verb Users(Kit kit) => Noun(
-        "user", "Which instance holds each user's data", UserAdd.Create(kit), UserList.Create(kit), UserShow.Create(kit), UserMove.Create(kit), UserReplicate.Create(kit), UserPlan.Create(kit), UserExport.Create(kit), UserRemove.Create(kit), UserErase.Create(kit));
+    private static Verb Users(GlobalOptions globals) => Noun(
+        "user", "Which instance holds each user's data", UserAdd.Create(globals), UserList.Create(globals), UserShow.Create(globals), UserMove.Create(globals), UserReplicate.Create(globals), UserPlan.Create(globals), UserExport.Create(globals), UserRemove.Create(globals), UserErase.Create(globals));
 
-    private static Verb Rafts(Kit kit) => Noun(
+    private static Verb Rafts(GlobalOptions globals) => Noun(
         "raft", "The consensus group beneath the cluster",
-        RaftPeers.Create(kit), RaftTransfer.Create(kit), RaftRemove.Create(kit), RaftDigest.Create(kit), RaftRecover.Create(kit));
+        RaftPeers.Create(globals), RaftTransfer.Create(globals), RaftRemove.Create(globals), RaftDigest.Create(globals), RaftRecover.Create(globals));
 
     private static Verb Noun(string name, string description, params Verb[] verbs)
     {

@@ -48,7 +48,7 @@ public sealed record Terminal
     public bool OutIsTerminal { get; init; }
 
     /// <summary>Whether the user can be prompted for an answer.</summary>
-    public bool CanAsk { get; init; }
+    public bool CanPrompt { get; init; }
 
     /// <summary>Columns of the terminal.</summary>
     public int Width { get; init; } = 80;
@@ -66,7 +66,7 @@ public sealed record Terminal
     public bool Colours => OutIsTerminal && string.IsNullOrEmpty(Environment("NO_COLOR")) && Environment("TERM") != "dumb";
 
     /// <summary>The terminal of this process.</summary>
-    public static Terminal OfProcess()
+    public static Terminal ForCurrentProcess()
     {
         var pipe = Console.IsOutputRedirected ? Piped() : null;
         if (OperatingSystem.IsWindows() && pipe is null)
@@ -76,16 +76,16 @@ public sealed record Terminal
 
         return new()
         {
-            Out = pipe is null ? new PatientWriter(Console.Out) : new StreamWriter(pipe) { AutoFlush = true },
+            Out = pipe is null ? new BestEffortWriter(Console.Out) : new StreamWriter(pipe) { AutoFlush = true },
             Pipe = pipe,
-            Error = Console.IsErrorRedirected ? Console.Error : new PatientWriter(Console.Error),
-            ErrorPriority = JournalFormatter.IsRead(StandardError) ? JournalFormatter.PriorityOf(LogEventLevel.Error) : "",
+            Error = Console.IsErrorRedirected ? Console.Error : new BestEffortWriter(Console.Error),
+            ErrorPriority = JournalFormatter.IsJournal(StandardError) ? JournalFormatter.PriorityOf(LogEventLevel.Error) : "",
             In = Console.OpenStandardInput(),
             InIsTerminal = !Console.IsInputRedirected,
             OutBytes = pipe ?? Console.OpenStandardOutput(),
             ErrorBytes = Console.OpenStandardError(),
             OutIsTerminal = pipe is null,
-            CanAsk = !Console.IsInputRedirected && !Console.IsErrorRedirected,
+            CanPrompt = !Console.IsInputRedirected && !Console.IsErrorRedirected,
             Width = pipe is null ? Math.Max(40, Console.WindowWidth) : 80,
             Height = pipe is null ? Math.Max(10, Console.WindowHeight) : 24,
             Environment = System.Environment.GetEnvironmentVariable,

@@ -17,18 +17,18 @@ internal sealed class WindowsConsole : IDisposable
     private const uint KeysAsSequences = 0x200;
     private const uint UnderstandsSequences = 0x4;
 
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ResizePollInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly uint _before;
-    private readonly Timer _looking;
+    private readonly uint _originalMode;
+    private readonly Timer _resizeTimer;
     private (int, int) _size = (Console.WindowWidth, Console.WindowHeight);
 
     /// <param name="resized">Called when the window size changes.</param>
     public WindowsConsole(Action resized)
     {
-        _ = GetMode(GetHandle(Input), out _before);
-        _ = SetMode(GetHandle(Input), (_before & ~Cooked) | KeysAsSequences);
-        _looking = new Timer(
+        _ = GetMode(GetHandle(Input), out _originalMode);
+        _ = SetMode(GetHandle(Input), (_originalMode & ~Cooked) | KeysAsSequences);
+        _resizeTimer = new Timer(
             _ =>
             {
                 var size = (Console.WindowWidth, Console.WindowHeight);
@@ -38,7 +38,7 @@ internal sealed class WindowsConsole : IDisposable
                     resized();
                 }
             },
-            null, Pace, Pace);
+            null, ResizePollInterval, ResizePollInterval);
     }
 
     /// <summary>Enables UTF-8 output and escape sequences for colours and cursor movement.</summary>
@@ -53,8 +53,8 @@ internal sealed class WindowsConsole : IDisposable
 
     public void Dispose()
     {
-        _looking.Dispose();
-        _ = SetMode(GetHandle(Input), _before);
+        _resizeTimer.Dispose();
+        _ = SetMode(GetHandle(Input), _originalMode);
     }
 
     [DllImport(Library, EntryPoint = "GetStdHandle")]

@@ -13,13 +13,13 @@ namespace Pryvd.Collecting;
 /// <param name="instance">Empty for the daemon.</param>
 internal sealed class Backlog(string folder, string instance) : IBacklog
 {
-    public const int MostBytes = 256 << 10;
+    public const int MaxBatchBytes = 256 << 10;
 
     /// <summary>
     /// Size and modification time of the current file when everything had been sent. A quiet instance costs only one stat call
     /// per poll.
     /// </summary>
-    private (long Length, DateTime Time)? _seen;
+    private (long Length, DateTime Time)? _lastDrained;
 
     public string Name => instance.Length > 0 ? instance : Path.GetFileName(folder);
 
@@ -29,23 +29,23 @@ internal sealed class Backlog(string folder, string instance) : IBacklog
     {
         var current = new FileInfo(LogFolder.CurrentOf(folder));
         var now = current.Exists ? (current.Length, current.LastWriteTimeUtc) : (0L, default);
-        if (now == _seen)
+        if (now == _lastDrained)
         {
             return null;
         }
 
         using var cursor = new OutputCursor(folder, OutputPosition.TryParse(Position, out var position) ? position : null);
         var lines = new List<CollectedLine>();
-        if (cursor.Next(buffer, (text, end) => lines.Add(LineOf(text, end))) is var (bytes, after))
+        if (cursor.Next(buffer, (text, end) => lines.Add(ParseLine(text, end))) is var (bytes, after))
         {
             return new IBacklog.Batch(lines, bytes, after.ToString(), cursor.IsLost);
         }
 
-        _seen = now;
+        _lastDrained = now;
         return null;
     }
 
-    private CollectedLine LineOf(ReadOnlySpan<byte> text, long place)
+    private CollectedLine ParseLine(ReadOnlySpan<byte> text, long offset)
     {
         var line = LogReader.LineOf(text);
         var isDaemon = instance.Length == 0;
@@ -61,11 +61,11 @@ internal sealed class Backlog(string folder, string instance) : IBacklog
             Instance = instance,
             Stream = isDaemon ? "" : line.Stream,
             Category = category,
-            Place = place,
+            Place = offset,
             Text = line.Text,
         };
     }
 
-    public CollectedLine Word(string text, long nowMs) =>
+    public CollectedLine CreateNotice(string text, long nowMs) =>
         new() { TimeMs = nowMs, Instance = instance, Stream = InstanceLog.OwnStream, Text = ByteString.CopyFromUtf8(text) };
 }

@@ -16,33 +16,33 @@ internal sealed partial class Backlogs
     private readonly string _file;
     private readonly Func<bool> _hasUnits;
     private readonly Dictionary<string, IBacklog> _all = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, string> _kept;
+    private readonly Dictionary<string, string> _savedPositions;
 
     /// <param name="data">The data folder.</param>
     /// <param name="hasUnits">Whether instances on this node run as units of systemd.</param>
     public Backlogs(string data, Func<bool> hasUnits)
     {
         (_data, _file, _hasUnits) = (data, Path.Combine(data, "logs-sent.json"), hasUnits);
-        _kept = Load();
+        _savedPositions = Load();
     }
 
     /// <summary>Returns the current log sources, the daemon's own first.</summary>
     public IReadOnlyList<IBacklog> Find()
     {
-        var found = OwnLog.FoldersOf(_data).Select(folder => (Folder: folder, Instance: "")).Concat(Instances()).ToDictionary(item => item.Folder, item => item.Instance, StringComparer.Ordinal);
-        foreach (var gone in _all.Keys.Except(found.Keys).Where(key => key != Units).ToList())
+        var found = DaemonLogSink.FoldersOf(_data).Select(folder => (Folder: folder, Instance: "")).Concat(Instances()).ToDictionary(item => item.Folder, item => item.Instance, StringComparer.Ordinal);
+        foreach (var removed in _all.Keys.Except(found.Keys).Where(key => key != JournalKey).ToList())
         {
-            _all.Remove(gone);
+            _all.Remove(removed);
         }
 
         foreach (var (folder, instance) in found.Where(item => !_all.ContainsKey(item.Key)))
         {
-            _all[folder] = new Backlog(folder, instance) { Position = _kept.GetValueOrDefault(KeyOf(folder), "") };
+            _all[folder] = new Backlog(folder, instance) { Position = _savedPositions.GetValueOrDefault(KeyOf(folder), "") };
         }
 
-        if (!_all.ContainsKey(Units) && _hasUnits())
+        if (!_all.ContainsKey(JournalKey) && _hasUnits())
         {
-            _all[Units] = new UnitBacklog(UnitNames.Of(GuardFolder.In(_data))) { Position = _kept.GetValueOrDefault(KeyOf(Units), "") };
+            _all[JournalKey] = new UnitBacklog(UnitNames.For(GuardFolder.In(_data))) { Position = _savedPositions.GetValueOrDefault(KeyOf(JournalKey), "") };
         }
 
         return [.. _all.Values];
@@ -57,7 +57,7 @@ internal sealed partial class Backlogs
     }
 
     /// <summary>A pseudo folder that stands for the systemd journal.</summary>
-    private string Units => Path.Combine(_data, "units");
+    private string JournalKey => Path.Combine(_data, "units");
 
     private string KeyOf(string folder) => Path.GetRelativePath(_data, folder);
 

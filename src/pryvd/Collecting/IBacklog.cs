@@ -15,7 +15,7 @@ internal interface IBacklog
     Batch? Next(byte[] buffer);
 
     /// <summary>Creates a line with a message from pryvd itself, to be inserted among the source's lines.</summary>
-    CollectedLine Word(string text, long nowMs);
+    CollectedLine CreateNotice(string text, long nowMs);
 
     /// <param name="Lines">At least one line.</param>
     /// <param name="Bytes">Size of the lines in the source.</param>

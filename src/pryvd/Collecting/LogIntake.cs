@@ -19,15 +19,15 @@ internal sealed class LogIntake
     {
         _host = host;
         Store = new LogStore(host.Options.DataDir, () => host.RequireSession().Store.Read().State.Vars, host.Clock);
-        host.Started += session => _ = session.Faults.KeepAsync(Store.Retention, session.Ended);
+        host.Started += session => _ = session.Faults.RunWithRestartAsync(Store.Retention, session.Ended);
     }
 
     public LogStore Store { get; }
 
     /// <param name="caller">The sending node, as identified by its certificate.</param>
-    public async Task TakeAsync(NodeId caller, IAsyncStreamReader<LogBatch> batches, IServerStreamWriter<LogBatchStored> answers, ServerCallContext context)
+    public async Task ReceiveAsync(NodeId caller, IAsyncStreamReader<LogBatch> batches, IServerStreamWriter<LogBatchStored> answers, ServerCallContext context)
     {
-        var sender = Require(caller);
+        var sender = Authorize(caller);
 
         // The sender waits for these headers before it sends the first line.
         await context.WriteResponseHeadersAsync([]);
@@ -35,11 +35,11 @@ internal sealed class LogIntake
         {
             try
             {
-                Store.Append(Require(caller).Name, batches.Current.Lines);
+                Store.Append(Authorize(caller).Name, batches.Current.Lines);
             }
-            catch (IOException refused)
+            catch (IOException error)
             {
-                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Lines of {sender.Name} cannot be stored on {_host.Options.Name}: {refused.Message}"));
+                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Lines of {sender.Name} cannot be stored on {_host.Options.Name}: {error.Message}"));
             }
 
             await answers.WriteAsync(new LogBatchStored(), context.CancellationToken);
@@ -53,7 +53,7 @@ internal sealed class LogIntake
     public async Task FindAsync(NodeId caller, FindLogsRequest request, IServerStreamWriter<FoundLogs> answer, ServerCallContext context)
     {
         var state = _host.RequireSession().Store.Read().State;
-        var datacenter = Require(caller).Datacenter;
+        var datacenter = Authorize(caller).Datacenter;
         var found = await Task.Run(
             () => new LogSearch(Store).Find(request, node => datacenter == _host.Options.Datacenter || state.Nodes.Find(node)?.Datacenter == datacenter, context.CancellationToken),
             context.CancellationToken);
@@ -66,7 +66,7 @@ internal sealed class LogIntake
     }
 
     /// <summary>Enforces that logs stay within their datacenter, regardless of the caller's view of the settings.</summary>
-    private Node Require(NodeId caller)
+    private Node Authorize(NodeId caller)
     {
         var state = _host.RequireSession().Store.Read().State;
         if (state.Nodes.Find(caller) is not { } node)
@@ -74,7 +74,7 @@ internal sealed class LogIntake
             throw new RpcException(new Status(StatusCode.Unavailable, "This node does not know the calling node yet."));
         }
 
-        if (!Collectors.MayTake(state, _host.Options.Datacenter, node.Datacenter))
+        if (!Collectors.MayAccept(state, _host.Options.Datacenter, node.Datacenter))
         {
             throw new RpcException(new Status(StatusCode.PermissionDenied, $"This node is in datacenter {_host.Options.Datacenter} and does not accept logs from {node.Datacenter}; {LogSettings.SendToKey} can allow it."));
         }

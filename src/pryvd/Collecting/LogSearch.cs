@@ -6,17 +6,17 @@ namespace Pryvd.Collecting;
 /// <summary>Searches the logs that this node has collected, newest hour first, until enough lines are found.</summary>
 internal sealed class LogSearch(LogStore store)
 {
-    public const int MostLines = 10_000;
+    public const int MaxLines = 10_000;
 
     /// <summary>Large enough for a stored line in which every character is escaped.</summary>
-    private const int MostLineBytes = 1 << 20;
+    private const int MaxLineBytes = 1 << 20;
     private const int BufferBytes = 256 << 10;
 
     /// <param name="request">Must have an end time and a line limit.</param>
-    /// <param name="mayRead">See <see cref="LineMatch"/>.</param>
+    /// <param name="mayRead">See <see cref="LineMatcher"/>.</param>
     public FoundLogs Find(FindLogsRequest request, Func<string, bool> mayRead, CancellationToken cancel)
     {
-        var match = new LineMatch(request, mayRead);
+        var match = new LineMatcher(request, mayRead);
         var newest = new NewestLines(request.Most);
         var (first, last) = (HourOf(request.SinceMs), HourOf(request.UntilMs));
         var hours = FoldersFor(request).SelectMany(folder => folder.Files())
@@ -27,14 +27,14 @@ internal sealed class LogSearch(LogStore store)
             hour.ToList().ForEach(file => Scan(file, match, newest, cancel));
             return 1;
         });
-        return new FoundLogs { Lines = { newest.InOrder() }, IsCut = newest.IsCut || read < hours.Count };
+        return new FoundLogs { Lines = { newest.InOrder() }, IsCut = newest.IsTruncated || read < hours.Count };
     }
 
     private IEnumerable<StoreFolder> FoldersFor(FindLogsRequest request)
     {
         if (request.Category.Length > 0)
         {
-            return [OwnLog.IsImportant(request.Category) ? store.Important : store.Others];
+            return [DaemonLogSink.IsImportant(request.Category) ? store.Important : store.Others];
         }
 
         return request.Subject.Length > 0 ? [store.Others] : [store.Others, store.Important];
@@ -42,19 +42,19 @@ internal sealed class LogSearch(LogStore store)
 
     private static string HourOf(long milliseconds) => StoreFolder.HourOf(DateTimeOffset.FromUnixTimeMilliseconds(milliseconds));
 
-    private static void Scan(FileInfo file, LineMatch match, NewestLines newest, CancellationToken cancel)
+    private static void Scan(FileInfo file, LineMatcher match, NewestLines newest, CancellationToken cancel)
     {
         try
         {
             using var content = new FileStream(file.FullName, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
             var buffer = new byte[BufferBytes];
-            var lines = new LineCutter(MostLineBytes);
+            var lines = new LineSplitter(MaxLineBytes);
             while (content.Read(buffer) is var length and > 0)
             {
                 cancel.ThrowIfCancellationRequested();
                 lines.Take(buffer.AsSpan(0, length), line =>
                 {
-                    if (match.Of(line) is { } found)
+                    if (match.Match(line) is { } found)
                     {
                         newest.Add(found);
                     }

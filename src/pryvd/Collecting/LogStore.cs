@@ -15,20 +15,20 @@ namespace Pryvd.Collecting;
 internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider clock)
 {
     /// <summary>Bytes written between two retention checks.</summary>
-    private const int BytesPerLook = 4 << 20;
+    private const int BytesPerRetentionCheck = 4 << 20;
 
-    private static readonly TimeSpan LookPace = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan RetentionCheckInterval = TimeSpan.FromMinutes(10);
 
     /// <summary>
     /// Disk space left free for the Raft log, the state and the instances, which take priority over collected logs.
     /// </summary>
-    private const long FreeBytes = 1L << 30;
+    private const long ReservedFreeBytes = 1L << 30;
 
     private const long MsPerHour = 3_600_000;
 
     private readonly Lock _gate = new();
     private long _written;
-    private DateTimeOffset _looked;
+    private DateTimeOffset _lastCheck;
 
     public StoreFolder Important { get; } = ImportantIn(data);
 
@@ -42,7 +42,7 @@ internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider cl
     private static StoreFolder OthersIn(string dataFolder) => new(Path.Combine(dataFolder, "collected", "other"));
 
     /// <summary>Deletes expired lines, also on a node that is no longer a collector.</summary>
-    public PeriodicTask Retention => new("the retention of collected logs", LookPace, DeleteExpired);
+    public PeriodicTask Retention => new("the retention of collected logs", RetentionCheckInterval, DeleteExpired);
 
     private void DeleteExpired()
     {
@@ -50,7 +50,7 @@ internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider cl
         {
             lock (_gate)
             {
-                Look(clock.GetUtcNow());
+                PruneIfDue(clock.GetUtcNow());
             }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or RpcException)
@@ -66,7 +66,7 @@ internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider cl
         lock (_gate)
         {
             // Clamp the time to now, so that lines from a node whose clock is ahead still expire.
-            foreach (var group in lines.GroupBy(line => (IsImportant: OwnLog.IsImportant(line.Category), Hour: Math.Min(line.TimeMs, now.ToUnixTimeMilliseconds()) / MsPerHour)))
+            foreach (var group in lines.GroupBy(line => (IsImportant: DaemonLogSink.IsImportant(line.Category), Hour: Math.Min(line.TimeMs, now.ToUnixTimeMilliseconds()) / MsPerHour)))
             {
                 var text = new ArrayBufferWriter<byte>();
                 foreach (var line in group)
@@ -78,25 +78,25 @@ internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider cl
                 _written += text.WrittenCount;
             }
 
-            Look(now);
+            PruneIfDue(now);
         }
     }
 
-    private void Look(DateTimeOffset now)
+    private void PruneIfDue(DateTimeOffset now)
     {
-        if (_written >= BytesPerLook || now - _looked >= LookPace)
+        if (_written >= BytesPerRetentionCheck || now - _lastCheck >= RetentionCheckInterval)
         {
-            (_written, _looked) = (0, now);
-            MakeRoom(now);
+            (_written, _lastCheck) = (0, now);
+            Prune(now);
         }
     }
 
-    private void MakeRoom(DateTimeOffset now)
+    private void Prune(DateTimeOffset now)
     {
-        var most = SettingRule.LogsMaxSizeMb.Read(vars()) << 20;
+        var maxBytes = SettingRule.LogsMaxSizeMb.Read(vars()) << 20;
         var since = now.AddHours(-SettingRule.LogsMaxAgeHours.Read(vars()));
-        var free = new DriveInfo(data).AvailableFreeSpace - FreeBytes;
-        Important.MakeRoom(most, since);
-        Others.MakeRoom(Math.Min(most, Math.Max(0, free + Others.Files().Sum(file => file.Length))), since);
+        var free = new DriveInfo(data).AvailableFreeSpace - ReservedFreeBytes;
+        Important.Prune(maxBytes, since);
+        Others.Prune(Math.Min(maxBytes, Math.Max(0, free + Others.Files().Sum(file => file.Length))), since);
     }
 }

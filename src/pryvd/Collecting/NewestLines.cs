@@ -3,26 +3,26 @@ using Pryv.V1;
 namespace Pryvd.Collecting;
 
 /// <summary>Keeps the newest of many lines in bounded memory, and drops duplicates.</summary>
-internal sealed class NewestLines(int most)
+internal sealed class NewestLines(int maxLines)
 {
-    private const int MostBytes = 32 << 20;
+    private const int MaxBytes = 32 << 20;
 
     private readonly SortedSet<CollectedLine> _lines = new(Comparer<CollectedLine>.Create(Compare));
     private long _bytes;
 
     /// <summary>Whether lines were dropped because of the limits.</summary>
-    public bool IsCut { get; private set; }
+    public bool IsTruncated { get; private set; }
 
-    public bool IsFull => IsCut || _lines.Count >= most;
+    public bool IsFull => IsTruncated || _lines.Count >= maxLines;
 
     public void Add(CollectedLine line)
     {
         _bytes += _lines.Add(line) ? line.Text.Length : 0;
-        while (_lines.Count > most || _bytes > MostBytes)
+        while (_lines.Count > maxLines || _bytes > MaxBytes)
         {
             _bytes -= _lines.Min!.Text.Length;
             _lines.Remove(_lines.Min);
-            IsCut = true;
+            IsTruncated = true;
         }
     }
 

@@ -9,13 +9,13 @@ namespace Pryvd.Collecting;
 internal sealed class StoreFolder(string path)
 {
     private const string HourFormat = "yyyy-MM-ddTHH";
-    private const string Ending = ".jsonl";
-    private const int MostFileBytes = 32 << 20;
+    private const string Extension = ".jsonl";
+    private const int MaxFileBytes = 32 << 20;
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     /// <summary>Returns all files, oldest first.</summary>
     public IReadOnlyList<FileInfo> Files() =>
-        Directory.Exists(path) ? [.. new DirectoryInfo(path).EnumerateFiles("*" + Ending).OrderBy(file => file.Name, StringComparer.Ordinal)] : [];
+        Directory.Exists(path) ? [.. new DirectoryInfo(path).EnumerateFiles("*" + Extension).OrderBy(file => file.Name, StringComparer.Ordinal)] : [];
 
     public static string HourOf(FileInfo file) => file.Name[..HourFormat.Length];
 
@@ -27,22 +27,22 @@ internal sealed class StoreFolder(string path)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!, OwnerOnly | UnixFileMode.UserExecute);
         Directory.CreateDirectory(path, OwnerOnly | UnixFileMode.UserExecute);
-        var last = new DirectoryInfo(path).EnumerateFiles($"{hour}-*{Ending}").MaxBy(file => file.Name, StringComparer.Ordinal);
-        var number = last is null ? 1 : int.Parse(last.Name.AsSpan(hour.Length + 1, 4), CultureInfo.InvariantCulture) + (last.Length >= MostFileBytes ? 1 : 0);
-        var name = string.Create(CultureInfo.InvariantCulture, $"{hour}-{number:D4}{Ending}");
+        var last = new DirectoryInfo(path).EnumerateFiles($"{hour}-*{Extension}").MaxBy(file => file.Name, StringComparer.Ordinal);
+        var number = last is null ? 1 : int.Parse(last.Name.AsSpan(hour.Length + 1, 4), CultureInfo.InvariantCulture) + (last.Length >= MaxFileBytes ? 1 : 0);
+        var name = string.Create(CultureInfo.InvariantCulture, $"{hour}-{number:D4}{Extension}");
         using var file = new FileStream(Path.Combine(path, name), new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.ReadWrite | FileShare.Delete, BufferSize = 0, UnixCreateMode = OwnerOnly });
         EndBrokenLine(file);
         file.Write(lines);
     }
 
     /// <summary>Deletes the oldest files.</summary>
-    /// <param name="mostBytes">Maximum total size to keep.</param>
+    /// <param name="maxBytes">Maximum total size to keep.</param>
     /// <param name="since">Files older than this are deleted regardless of size.</param>
-    public void MakeRoom(long mostBytes, DateTimeOffset since)
+    public void Prune(long maxBytes, DateTimeOffset since)
     {
         var files = Files();
         var size = files.Sum(file => file.Length);
-        foreach (var file in files.TakeWhile(file => size > mostBytes || string.CompareOrdinal(HourOf(file), HourOf(since)) < 0))
+        foreach (var file in files.TakeWhile(file => size > maxBytes || string.CompareOrdinal(HourOf(file), HourOf(since)) < 0))
         {
             size -= file.Length;
             file.Delete();

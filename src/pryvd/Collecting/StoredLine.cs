@@ -64,8 +64,8 @@ internal static class StoredLine
     /// <summary>
     /// Returns the bytes of a JSON member with this value. They cannot occur inside a log text, because quotes are escaped there.
     /// </summary>
-    /// <param name="isWhole">True to match the whole value, false to match a prefix.</param>
-    public static byte[] Member(string name, string value, bool isWhole = true) => Encoding.UTF8.GetBytes($"\"{name}\":\"{Escaped(value)}{(isWhole ? "\"" : "")}");
+    /// <param name="isExact">True to match the whole value, false to match a prefix.</param>
+    public static byte[] Member(string name, string value, bool isExact = true) => Encoding.UTF8.GetBytes($"\"{name}\":\"{Escaped(value)}{(isExact ? "\"" : "")}");
 
     public static string Escaped(string text) => JavaScriptEncoder.UnsafeRelaxedJsonEscaping.Encode(text);
 

@@ -11,11 +11,11 @@ namespace Pryvd.Collecting;
 /// <summary>The unsent lines of all instances that run as systemd units. The journal is polled every few seconds.</summary>
 internal sealed class UnitBacklog(UnitNames names) : IBacklog
 {
-    private static readonly TimeSpan Pace = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(3);
 
-    private static readonly ByteString LeftOut = ByteString.CopyFromUtf8("(line too long for the collector; 'pryvd logs' and journalctl show it on its node)");
+    private static readonly ByteString OmittedLineText = ByteString.CopyFromUtf8("(line too long for the collector; 'pryvd logs' and journalctl show it on its node)");
 
-    private long _asked;
+    private long _lastPoll;
 
     public string Name => names.Slice;
 
@@ -23,7 +23,7 @@ internal sealed class UnitBacklog(UnitNames names) : IBacklog
 
     public IBacklog.Batch? Next(byte[] buffer)
     {
-        if (_asked != 0 && Stopwatch.GetElapsedTime(_asked) < Pace)
+        if (_lastPoll != 0 && Stopwatch.GetElapsedTime(_lastPoll) < PollInterval)
         {
             return null;
         }
@@ -32,31 +32,31 @@ internal sealed class UnitBacklog(UnitNames names) : IBacklog
         var isTooLong = length == buffer.Length && !buffer.Contains((byte)'\n');
         if (isTooLong)
         {
-            length = Array.IndexOf(buffer, (byte)'\n', 0, Read(buffer, isWhole: false)) + 1;
+            length = Array.IndexOf(buffer, (byte)'\n', 0, Read(buffer, withFullText: false)) + 1;
         }
 
         var lines = new List<CollectedLine>();
-        var (begin, after) = (0, "");
-        while (buffer.AsSpan(begin, length - begin).IndexOf((byte)'\n') is var end and >= 0)
+        var (start, after) = (0, "");
+        while (buffer.AsSpan(start, length - start).IndexOf((byte)'\n') is var end and >= 0)
         {
-            var (line, cursor, _, unit) = JournalReader.LineOf(buffer.AsSpan(begin, end));
-            (begin, after) = (begin + end + 1, cursor);
-            lines.Add(new CollectedLine { TimeMs = line.TimeMs, Instance = names.InstanceOf(unit), Stream = line.Stream, Place = JournalReader.NumberOf(cursor), Text = isTooLong ? LeftOut : line.Text });
+            var (line, cursor, _, unit) = JournalReader.LineOf(buffer.AsSpan(start, end));
+            (start, after) = (start + end + 1, cursor);
+            lines.Add(new CollectedLine { TimeMs = line.TimeMs, Instance = names.InstanceOf(unit), Stream = line.Stream, Place = JournalReader.NumberOf(cursor), Text = isTooLong ? OmittedLineText : line.Text });
         }
 
         // A full buffer means that more lines may be waiting, so poll again at once.
-        _asked = length < buffer.Length ? Stopwatch.GetTimestamp() : 0;
-        return lines.Count > 0 ? new IBacklog.Batch(lines, begin, after) : null;
+        _lastPoll = length < buffer.Length ? Stopwatch.GetTimestamp() : 0;
+        return lines.Count > 0 ? new IBacklog.Batch(lines, start, after) : null;
     }
 
-    public CollectedLine Word(string text, long nowMs) => new() { TimeMs = nowMs, Stream = InstanceLog.OwnStream, Text = ByteString.CopyFromUtf8(text) };
+    public CollectedLine CreateNotice(string text, long nowMs) => new() { TimeMs = nowMs, Stream = InstanceLog.OwnStream, Text = ByteString.CopyFromUtf8(text) };
 
     /// <returns>The number of bytes read, or 0 if the journal cannot be read.</returns>
-    private int Read(byte[] buffer, bool isWhole = true)
+    private int Read(byte[] buffer, bool withFullText = true)
     {
         try
         {
-            using var journalctl = JournalReader.Start(JournalReader.Arguments($"_SYSTEMD_SLICE={names.Slice}", tail: 0, follow: false, Position, isWhole));
+            using var journalctl = JournalReader.Start(JournalReader.Arguments($"_SYSTEMD_SLICE={names.Slice}", tail: 0, follow: false, Position, withFullText));
             try
             {
                 return journalctl.StandardOutput.BaseStream.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false);

@@ -11,123 +11,123 @@ namespace Pryvd.Commands;
 /// </summary>
 internal static class AdmitCommand
 {
-    public static CommandReply Apply(Draft draft, AdmitNode command)
+    public static CommandReply Apply(StateTransaction transaction, AdmitNode command)
     {
-        if (NodeRecords.Problem(command.Node) is { } problem)
+        if (NodeRecords.Validate(command.Node) is { } error)
         {
-            return Reply.Invalid(problem);
+            return Reply.Invalid(error);
         }
 
-        if (FindToken(draft, command) is not { } token)
+        if (FindToken(transaction, command) is not { } token)
         {
             return Reply.NotFound("the cluster knows no such token; make a new one on a member with pryvd token create");
         }
 
         if (token.IsUsed)
         {
-            return Repeat(draft, token, command.Node);
+            return ReplyToRetry(transaction, token, command.Node);
         }
 
-        if (token.StateAt(draft.TimeMs) is var state and not "usable")
+        if (token.StateAt(transaction.TimeMs) is var state and not "usable")
         {
             return Reply.Conflict($"token {token.Id} is {state}; make a new one on a member with pryvd token create");
         }
 
-        return Refuse(draft, command.Node) ?? Admit(draft, token, command);
+        return CheckAdmission(transaction, command.Node) ?? Admit(transaction, token, command);
     }
 
-    private static Token? FindToken(Draft draft, AdmitNode command) =>
-        draft.State.Tokens.TryGetValue(command.TokenId, out var token)
+    private static Token? FindToken(StateTransaction transaction, AdmitNode command) =>
+        transaction.State.Tokens.TryGetValue(command.TokenId, out var token)
         && CryptographicOperations.FixedTimeEquals(token.Hash.Span, command.TokenHash.Span)
             ? token
             : null;
 
-    private static CommandReply Repeat(Draft draft, Token token, NodeRecord asked)
+    private static CommandReply ReplyToRetry(StateTransaction transaction, Token token, NodeRecord requested)
     {
-        var sameKey = token.UsedKeyHash.Equals(asked.Certificate.KeyHash);
-        var node = draft.State.Nodes.Find(token.UsedBy);
-        return sameKey && node is { IsGone: false } && node.Certificate.KeyHash.Equals(token.UsedKeyHash)
+        var sameKey = token.UsedKeyHash.Equals(requested.Certificate.KeyHash);
+        var node = transaction.State.Nodes.Find(token.UsedBy);
+        return sameKey && node is { IsRemoved: false } && node.Certificate.KeyHash.Equals(token.UsedKeyHash)
             ? Reply.Ok(node)
             : Reply.Conflict($"token {token.Id} was already used, by node {token.UsedByName}; a token admits one node once. Make a new one with pryvd token create");
     }
 
-    private static CommandReply? Refuse(Draft draft, NodeRecord record)
+    private static CommandReply? CheckAdmission(StateTransaction transaction, NodeRecord record)
     {
-        var cluster = draft.State.Cluster!;
+        var cluster = transaction.State.Cluster!;
         if (record.CommandVersion < cluster.ClusterVersion)
         {
             return Reply.Conflict($"node {record.Name} knows command set {record.CommandVersion}, the cluster uses {cluster.ClusterVersion}; install the cluster's version on it first");
         }
 
-        if (draft.State.Revoked.ContainsKey(record.Certificate.Serial.ToLowerInvariant()))
+        if (transaction.State.Revoked.ContainsKey(record.Certificate.Serial.ToLowerInvariant()))
         {
             return Reply.Conflict($"certificate {record.Certificate.Serial} is revoked; ask for a new one");
         }
 
-        if (draft.State.Nodes.FindMember(NodeRecords.MemberOf(record.Member)) is { } holder)
+        if (transaction.State.Nodes.FindMember(NodeRecords.MemberOf(record.Member)) is { } holder)
         {
             return Reply.Conflict($"member {record.Member} belongs to node {holder.Name}; a member id is never used twice");
         }
 
-        return RefuseIdentity(draft, record);
+        return CheckIdentity(transaction, record);
     }
 
     /// <summary>A known name keeps its id. The certificate contains that id, so the record must already have it.</summary>
-    private static CommandReply? RefuseIdentity(Draft draft, NodeRecord record)
+    private static CommandReply? CheckIdentity(StateTransaction transaction, NodeRecord record)
     {
-        if (draft.State.Nodes.FindLiving(record.Name) is { } known)
+        if (transaction.State.Nodes.FindActive(record.Name) is { } known)
         {
             return known.Id.Value == record.Id
                 ? null
                 : Reply.Conflict($"node {record.Name} is known with id {known.Id}, but the certificate was made for {record.Id}; sign one for the known id and propose again");
         }
 
-        if (draft.State.Nodes.Find(new NodeId(record.Id)) is { } other)
+        if (transaction.State.Nodes.Find(new NodeId(record.Id)) is { } other)
         {
             return Reply.Conflict($"id {record.Id} belongs to node {other.Name}; choose another id");
         }
 
-        return draft.State.Nodes.Count < Limits.Nodes
+        return transaction.State.Nodes.Count < Limits.Nodes
             ? null
             : Reply.Conflict($"the cluster has {Limits.Nodes} nodes, which is the most it may have; decommission some");
     }
 
-    private static CommandReply Admit(Draft draft, Token token, AdmitNode command)
+    private static CommandReply Admit(StateTransaction transaction, Token token, AdmitNode command)
     {
         var writes = VarWrites.ForNode(command.Vars, command.Node.Name);
-        if (VarWrites.Check(draft, writes) is { } refusal)
+        if (VarWrites.Check(transaction, writes) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
-        var old = draft.State.Nodes.FindLiving(command.Node.Name);
-        var remembered = Remember(draft, command.Node);
-        var node = draft.Change(old, Build(draft, token, command.Node, remembered), "node.admitted");
+        var old = transaction.State.Nodes.FindActive(command.Node.Name);
+        var remembered = Remember(transaction, command.Node);
+        var node = transaction.Change(old, Build(transaction, token, command.Node, remembered), "node.admitted");
         if (old is not null && old.Certificate.Serial != node.Certificate.Serial)
         {
-            draft.Revoke(old, old.Certificate, "replaced when the node was admitted again");
+            transaction.Revoke(old, old.Certificate, "replaced when the node was admitted again");
         }
 
-        TokenCommands.Change(draft, token, Use(token, node), "token.used");
-        return VarWrites.MakeWith(draft, writes, node);
+        TokenCommands.Change(transaction, token, Use(token, node), "token.used");
+        return VarWrites.ApplyWithNode(transaction, writes, node);
     }
 
     /// <summary>Keeps the settings from commissioning, and stores the group if the join specifies one (M4).</summary>
-    private static Commissioned Remember(Draft draft, NodeRecord record)
+    private static Commissioned Remember(StateTransaction transaction, NodeRecord record)
     {
-        var before = draft.State.Commissioned.GetValueOrDefault(record.Name) ?? new Commissioned(record.Name, "", TagSet.Empty);
+        var before = transaction.State.Commissioned.GetValueOrDefault(record.Name) ?? new Commissioned(record.Name, "", TagSet.Empty);
         var now = before with { Group = record.Group.Length > 0 ? record.Group : before.Group };
-        draft.Put(Tables.Commissioned, now);
+        transaction.Put(Tables.Commissioned, now);
         return now;
     }
 
-    private static Node Build(Draft draft, Token token, NodeRecord record, Commissioned remembered) =>
-        NodeRecords.NodeOf(record, NodeState.Commissioning, draft.Index) with
+    private static Node Build(StateTransaction transaction, Token token, NodeRecord record, Commissioned remembered) =>
+        NodeRecords.NodeOf(record, NodeState.Commissioning, transaction.Index) with
         {
             Role = token.Role,
             Group = remembered.Group,
             Tags = remembered.Tags,
-            Cordoned = draft.State.Nodes.FindLiving(record.Name) is { Cordoned: true },
+            Cordoned = transaction.State.Nodes.FindActive(record.Name) is { Cordoned: true },
         };
 
     private static Token Use(Token token, Node node) =>

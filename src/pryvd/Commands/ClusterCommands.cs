@@ -11,19 +11,19 @@ internal static class ClusterCommands
 {
     private const string Subject = "cluster";
 
-    public static CommandReply Apply(Draft draft, BootstrapCluster command)
+    public static CommandReply Apply(StateTransaction transaction, BootstrapCluster command)
     {
-        if (draft.State.Cluster is { } existing)
+        if (transaction.State.Cluster is { } existing)
         {
             return Reply.Conflict($"the cluster '{existing.Name}' exists already; a second one needs nodes and data folders of its own");
         }
 
-        if (Problem(command) is { } problem)
+        if (Validate(command) is { } error)
         {
-            return Reply.Invalid(problem);
+            return Reply.Invalid(error);
         }
 
-        draft.Put(Tables.Cluster, new ClusterInfo
+        transaction.Put(Tables.Cluster, new ClusterInfo
         {
             Id = command.ClusterId,
             Name = command.Name,
@@ -33,89 +33,89 @@ internal static class ClusterCommands
             WrappedKeys = command.WrappedKeys,
             RecoveryPublicKey = command.RecoveryPublicKey,
         });
-        draft.Emit("cluster.created", Subject, "", Show(draft.State.Cluster!));
-        draft.Put(Tables.Commissioned, new Commissioned(command.Node.Name, command.Node.Group, TagSet.Empty));
-        var node = draft.Change(null, NodeRecords.NodeOf(command.Node, NodeState.Ready, draft.Index), "node.admitted");
+        transaction.Emit("cluster.created", Subject, "", Show(transaction.State.Cluster!));
+        transaction.Put(Tables.Commissioned, new Commissioned(command.Node.Name, command.Node.Group, TagSet.Empty));
+        var node = transaction.Change(null, NodeRecords.NodeOf(command.Node, NodeState.Ready, transaction.Index), "node.admitted");
         var writes = VarWrites.ForNode(command.Vars, node.Name);
-        return VarWrites.Check(draft, writes) ?? VarWrites.MakeWith(draft, writes, node);
+        return VarWrites.Check(transaction, writes) ?? VarWrites.ApplyWithNode(transaction, writes, node);
     }
 
-    public static CommandReply Apply(Draft draft, RaiseClusterVersion command)
+    public static CommandReply Apply(StateTransaction transaction, RaiseClusterVersion command)
     {
-        var cluster = draft.State.Cluster!;
+        var cluster = transaction.State.Cluster!;
         if (command.Version <= cluster.ClusterVersion)
         {
             return Reply.Conflict($"the cluster's version is {cluster.ClusterVersion} and only goes up; {command.Version} is not above it");
         }
 
-        if (CommandVersions.Behind(draft.State, command.Version) is { } behind)
+        if (CommandVersions.FindNodeBehind(transaction.State, command.Version) is { } behind)
         {
             return Reply.Conflict($"node {behind.Name} knows command set {behind.CommandVersion} only, not {command.Version}; upgrade it first");
         }
 
-        draft.Put(Tables.Cluster, cluster with { ClusterVersion = command.Version });
-        draft.Emit("cluster.version", Subject, Text(cluster.ClusterVersion), Text(command.Version));
+        transaction.Put(Tables.Cluster, cluster with { ClusterVersion = command.Version });
+        transaction.Emit("cluster.version", Subject, Text(cluster.ClusterVersion), Text(command.Version));
         return Reply.Ok();
     }
 
-    public static CommandReply Apply(Draft draft, BeginEpoch command)
+    public static CommandReply Apply(StateTransaction transaction, BeginEpoch command)
     {
-        var cluster = draft.State.Cluster!;
+        var cluster = transaction.State.Cluster!;
         if (command.Epoch <= cluster.Epoch.Value)
         {
             return Reply.Conflict($"the cluster is in epoch {cluster.Epoch} and epochs only go up; {command.Epoch} is not above it");
         }
 
-        draft.Put(Tables.Cluster, cluster with { Epoch = new Epoch(command.Epoch) });
-        draft.Emit("cluster.epoch", Subject, Text(cluster.Epoch.Value), Text(command.Epoch));
-        Deletions.Stay(draft);
+        transaction.Put(Tables.Cluster, cluster with { Epoch = new Epoch(command.Epoch) });
+        transaction.Emit("cluster.epoch", Subject, Text(cluster.Epoch.Value), Text(command.Epoch));
+        Deletions.CancelExpiries(transaction);
         foreach (var lost in command.LostNodes.Distinct(StringComparer.Ordinal))
         {
             // Skip unknown nodes: this survivor may never have received the entries that added them.
-            if (draft.State.Nodes.Find(lost) is { } node && NodeLifecycle.Allows(node.State, NodeState.Unreachable))
+            if (transaction.State.Nodes.Find(lost) is { } node && NodeLifecycle.Allows(node.State, NodeState.Unreachable))
             {
-                draft.Change(node, node.To(NodeState.Unreachable), "node.state");
+                transaction.Change(node, node.WithState(NodeState.Unreachable), "node.state");
             }
         }
 
         return Reply.Ok();
     }
 
-    public static CommandReply Apply(Draft draft, SettleDeadTimeout command)
+    public static CommandReply Apply(StateTransaction transaction, SettleDeadTimeout command)
     {
-        var cluster = draft.State.Cluster!;
-        if (cluster.FormerDeadTimeoutMs != command.FormerMs)
+        var cluster = transaction.State.Cluster!;
+        if (cluster.PreviousDeadTimeoutMs != command.FormerMs)
         {
-            return Reply.Conflict($"the former dead timeout is {cluster.FormerDeadTimeoutMs} ms, decided was from {command.FormerMs} ms; nothing was changed");
+            return Reply.Conflict($"the former dead timeout is {cluster.PreviousDeadTimeoutMs} ms, decided was from {command.FormerMs} ms; nothing was changed");
         }
 
         if (command.FormerMs != 0)
         {
-            draft.Put(Tables.Cluster, cluster with { FormerDeadTimeoutMs = 0 });
-            draft.Emit("cluster.dead_timeout", Subject, Text(command.FormerMs), Text(draft.State.Settings.DeadTimeoutMs));
+            transaction.Put(Tables.Cluster, cluster with { PreviousDeadTimeoutMs = 0 });
+            transaction.Emit("cluster.dead_timeout", Subject, Text(command.FormerMs), Text(transaction.State.Settings.DeadTimeoutMs));
         }
 
         return Reply.Ok();
     }
 
     /// <summary>Sets the cluster time back. The event that this emits already carries the new time.</summary>
-    public static CommandReply Apply(Draft draft, SetTimeBack command)
+    public static CommandReply Apply(StateTransaction transaction, SetTimeBack command)
     {
-        var (cluster, before) = (draft.State.Cluster!, draft.TimeMs);
+        var (cluster, before) = (transaction.State.Cluster!, transaction.TimeMs);
         if (cluster.ClusterVersion < CommandVersions.Second || command.TimeMs <= 0 || command.TimeMs >= before)
         {
             return Reply.Conflict($"the cluster's time is {before} and its version {cluster.ClusterVersion}; it is set back to an earlier time only, from version {CommandVersions.Second} on");
         }
 
-        TokenCommands.SetTimeBack(draft, before, command.TimeMs);
-        Deletions.MoveEnds(draft, command.TimeMs - before);
-        draft.SetTimeBack(command.TimeMs);
-        draft.Put(Tables.Cluster, cluster with { TimeSetBackMs = command.TimeMs });
-        draft.Emit("cluster.time", Subject, Text(before), Text(command.TimeMs));
+        TokenCommands.SetTimeBack(transaction, before, command.TimeMs);
+        Deletions.ShiftExpiries(transaction, command.TimeMs - before);
+        transaction.SetTimeBack(command.TimeMs);
+        transaction.Put(Tables.Cluster, cluster with { TimeSetBackMs = command.TimeMs });
+        transaction.Emit("cluster.time", Subject, Text(before), Text(command.TimeMs));
         return Reply.Ok();
     }
 
-    private static string? Problem(BootstrapCluster command)
+    private static string? Validate(BootstrapCluster command)
     {
         if (!Names.IsName(command.ClusterId) || !Names.IsName(command.Name))
         {
@@ -128,7 +128,7 @@ internal static class ClusterCommands
             return $"the authority's certificate, the wrapped keys and the recovery key have at most {Limits.BlobBytes} bytes each";
         }
 
-        return NodeRecords.Problem(command.Node)
+        return NodeRecords.Validate(command.Node)
             ?? (command.Node.Member.Length == 0 ? $"node {command.Node.Name} cannot begin a cluster as an observer: a member id is needed" : null);
     }
 

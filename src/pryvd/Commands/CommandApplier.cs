@@ -10,15 +10,15 @@ namespace Pryvd.Commands;
 /// <summary>
 /// Applies one command to the records. The same command on the same records gives the same outcome on every node.
 /// </summary>
-/// <param name="keptRequests">Number of log entries for which replies are retained. It must be the same on all nodes; only tests
+/// <param name="replyRetention">Number of log entries for which replies are retained. It must be the same on all nodes; only tests
 /// change it.</param>
-public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
+public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEntries)
 {
     private readonly RowChanges _changes = new();
     private Actor _actor = new("", -1, 0);
     private string _cause = "";
 
-    /// <summary>Applies a command that has passed <see cref="EntryCommand.Gate"/>.</summary>
+    /// <summary>Applies a command that has passed <see cref="EntryCommand.CheckVersion"/>.</summary>
     public Outcome Apply(ClusterState before, IRecords records, EntryCommand command)
     {
         if (command.Envelope is not { } envelope)
@@ -36,10 +36,10 @@ public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
         // Cluster time never decreases, even when the leader changes (invariant 4). Only SetTimeBack can lower it.
         var state = envelope.TimeMs > before.TimeMs ? before with { TimeMs = envelope.TimeMs } : before;
         var id = new RequestId(envelope.RequestId, new LogIndex(envelope.RequestIndex));
-        if (!id.IsNone && Earlier(id, records, command.Index) is { } earlier)
+        if (!id.IsNone && FindEarlyReply(id, records, command.Index) is { } earlyReply)
         {
             // Advancing the time without Deletions.Pass would make deleted components expire too early.
-            return Unchanged(before.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? before : state, command.Index, earlier);
+            return Unchanged(before.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? before : state, command.Index, earlyReply);
         }
 
         return Decide(state, envelope.TimeMs - before.TimeMs, records, command.Index, envelope, id);
@@ -49,24 +49,24 @@ public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
     {
         var actor = _actor = ActorOf(envelope, _actor);
         var cause = _cause = envelope.Cause == _cause ? _cause : envelope.Cause;
-        var draft = Begin();
+        var transaction = BeginTransaction();
         Exception? fault = null;
-        var reply = Problem(state, envelope) is { } problem ? Reply.Invalid(problem) : TryDispatch(draft, records, envelope, out fault);
+        var reply = Validate(state, envelope) is { } error ? Reply.Invalid(error) : TryDispatch(transaction, records, envelope, out fault);
         if (reply.Code != ReplyCodes.Ok)
         {
-            draft = Begin();
+            transaction = BeginTransaction();
         }
 
         reply.Index = index.Value;
-        Pruning.Apply(draft, records);
-        Remember(draft, records, index, id, reply);
-        return new Outcome(reply, draft.State, _changes, draft.Remembered, fault);
+        StatePruner.Apply(transaction, records);
+        StoreReply(transaction, records, index, id, reply);
+        return new Outcome(reply, transaction.State, _changes, transaction.Remembered, fault);
 
-        Draft Begin()
+        StateTransaction BeginTransaction()
         {
-            var begun = new Draft(state, index, actor, cause, _changes);
-            Deletions.Pass(begun, passedMs);
-            return begun;
+            var started = new StateTransaction(state, index, actor, cause, _changes);
+            Deletions.AdvanceTime(started, passedMs);
+            return started;
         }
     }
 
@@ -74,44 +74,44 @@ public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
     /// Returns the reply for a request that must not be applied, because it is a duplicate, malformed or too old (invariant 5).
     /// Returns null otherwise.
     /// </summary>
-    private CommandReply? Earlier(RequestId id, IRecords records, LogIndex index)
+    private CommandReply? FindEarlyReply(RequestId id, IRecords records, LogIndex index)
     {
         if (!id.IsValid)
         {
             return Reply.Invalid($"a request id is {RequestId.Length} hexadecimal digits with the applied index at its making; ask the daemon for one, or send none");
         }
 
-        if (index - id.MadeAt > keptRequests || id.MadeAt > index)
+        if (index - id.CreatedAt > replyRetention || id.CreatedAt > index)
         {
             return Reply.OutcomeUnknown(
-                $"the request was made at index {id.MadeAt}, now is {index}, and replies are kept for {keptRequests} entries, so whether it was applied before is not known. Look at the state, then ask again with a new request id.");
+                $"the request was made at index {id.CreatedAt}, now is {index}, and replies are kept for {replyRetention} entries, so whether it was applied before is not known. Look at the state, then ask again with a new request id.");
         }
 
         return records.FindReply(id);
     }
 
     /// <summary>
-    /// Stores the reply for duplicate detection, and deletes replies that are too old for <see cref="Earlier"/> to look up.
+    /// Stores the reply for duplicate detection, and deletes replies that are too old for <see cref="FindEarlyReply"/> to look up.
     /// </summary>
-    private void Remember(Draft draft, IRecords records, LogIndex index, RequestId id, CommandReply reply)
+    private void StoreReply(StateTransaction transaction, IRecords records, LogIndex index, RequestId id, CommandReply reply)
     {
         for (var number = 0; number < Limits.PrunedRequests; number++)
         {
-            if (records.OldestRequest(number) is not { } old || index - old.MadeAt <= keptRequests)
+            if (records.OldestRequest(number) is not { } old || index - old.CreatedAt <= replyRetention)
             {
                 break;
             }
 
-            draft.Forget(old);
+            transaction.DeleteReply(old);
         }
 
         if (!id.IsNone)
         {
-            draft.Remember(id, reply);
+            transaction.StoreReply(id, reply);
         }
     }
 
-    private static string? Problem(ClusterState state, CommandEnvelope envelope)
+    private static string? Validate(ClusterState state, CommandEnvelope envelope)
     {
         if (envelope.Version == 0)
         {
@@ -128,12 +128,12 @@ public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
     /// after every restart, and stop the cluster. Errors from reading a row are not caught, because they are specific to this
     /// node.
     /// </summary>
-    private static CommandReply TryDispatch(Draft draft, IRecords records, CommandEnvelope envelope, out Exception? fault)
+    private static CommandReply TryDispatch(StateTransaction transaction, IRecords records, CommandEnvelope envelope, out Exception? fault)
     {
         try
         {
             fault = null;
-            return Dispatch(draft, records, envelope);
+            return Dispatch(transaction, records, envelope);
         }
         catch (Exception failure) when (failure is ArgumentException or ArithmeticException or FormatException or IndexOutOfRangeException or InvalidCastException or KeyNotFoundException or NotSupportedException or NullReferenceException
             || failure is InvalidOperationException and not ObjectDisposedException)
@@ -143,41 +143,41 @@ public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
         }
     }
 
-    private static CommandReply Dispatch(Draft draft, IRecords records, CommandEnvelope envelope) => envelope.CommandCase switch
+    private static CommandReply Dispatch(StateTransaction transaction, IRecords records, CommandEnvelope envelope) => envelope.CommandCase switch
     {
-        Case.BootstrapCluster => ClusterCommands.Apply(draft, envelope.BootstrapCluster),
-        Case.RaiseClusterVersion => ClusterCommands.Apply(draft, envelope.RaiseClusterVersion),
-        Case.BeginEpoch => ClusterCommands.Apply(draft, envelope.BeginEpoch),
-        Case.SettleDeadTimeout => ClusterCommands.Apply(draft, envelope.SettleDeadTimeout),
-        Case.SetTimeBack => ClusterCommands.Apply(draft, envelope.SetTimeBack),
+        Case.BootstrapCluster => ClusterCommands.Apply(transaction, envelope.BootstrapCluster),
+        Case.RaiseClusterVersion => ClusterCommands.Apply(transaction, envelope.RaiseClusterVersion),
+        Case.BeginEpoch => ClusterCommands.Apply(transaction, envelope.BeginEpoch),
+        Case.SettleDeadTimeout => ClusterCommands.Apply(transaction, envelope.SettleDeadTimeout),
+        Case.SetTimeBack => ClusterCommands.Apply(transaction, envelope.SetTimeBack),
         Case.PassTime => Reply.Ok(),
-        Case.SetVars => VarCommands.Apply(draft, envelope.SetVars),
-        Case.DeleteVars => VarCommands.Apply(draft, envelope.DeleteVars),
-        Case.CreateToken => TokenCommands.Apply(draft, envelope.CreateToken),
-        Case.RevokeToken => TokenCommands.Apply(draft, envelope.RevokeToken),
-        Case.AdmitNode => AdmitCommand.Apply(draft, envelope.AdmitNode),
-        Case.RejoinNode => MemberCommands.Apply(draft, envelope.RejoinNode),
-        Case.RecordOldDisk => OldDisks.Apply(draft, envelope.RecordOldDisk),
-        Case.RenewCertificate => MemberCommands.Apply(draft, envelope.RenewCertificate),
-        Case.DismissNode => MemberCommands.Apply(draft, envelope.DismissNode),
-        Case.CommissionNode => NodeCommands.Apply(draft, envelope.CommissionNode),
-        Case.ChangeNodeState => NodeCommands.Apply(draft, envelope.ChangeNodeState),
-        Case.ChangeNodeTags => NodeCommands.Apply(draft, envelope.ChangeNodeTags),
-        Case.RecordSource => MachineCommands.Apply(draft, envelope.RecordSource),
-        Case.RecordTold => ToldCommand.Apply(draft, envelope.RecordTold),
-        Case.KeepNode => MachineCommands.Apply(draft, envelope.KeepNode),
-        Case.OperateNode => OperateCommand.Apply(draft, envelope.OperateNode),
-        Case.ReportNode => NodeCommands.Apply(draft, envelope.ReportNode),
-        Case.PutComponent => ComponentCommands.Apply(draft, envelope.PutComponent),
-        Case.ChangeComponent => ComponentCommands.Apply(draft, envelope.ChangeComponent),
-        Case.DeleteComponent => ComponentCommands.Apply(draft, envelope.DeleteComponent),
-        Case.Decide => DecideCommand.Apply(draft, envelope.Decide),
-        Case.RecordStatuses => StatusCommands.Apply(draft, envelope.RecordStatuses),
-        Case.SetGrace => StatusCommands.Apply(draft, envelope.SetGrace),
-        Case.PutJob => JobCommand.Apply(draft, records, envelope.PutJob),
-        Case.AddUsers => UserCommands.Apply(draft, records, envelope.AddUsers),
-        Case.RemoveUsers => UserCommands.Apply(draft, records, envelope.RemoveUsers),
-        Case.ReplicateUser => UserReplicaCommand.Apply(draft, records, envelope.ReplicateUser),
+        Case.SetVars => VarCommands.Apply(transaction, envelope.SetVars),
+        Case.DeleteVars => VarCommands.Apply(transaction, envelope.DeleteVars),
+        Case.CreateToken => TokenCommands.Apply(transaction, envelope.CreateToken),
+        Case.RevokeToken => TokenCommands.Apply(transaction, envelope.RevokeToken),
+        Case.AdmitNode => AdmitCommand.Apply(transaction, envelope.AdmitNode),
+        Case.RejoinNode => MemberCommands.Apply(transaction, envelope.RejoinNode),
+        Case.RecordOldDisk => OldDisks.Apply(transaction, envelope.RecordOldDisk),
+        Case.RenewCertificate => MemberCommands.Apply(transaction, envelope.RenewCertificate),
+        Case.DismissNode => MemberCommands.Apply(transaction, envelope.DismissNode),
+        Case.CommissionNode => NodeCommands.Apply(transaction, envelope.CommissionNode),
+        Case.ChangeNodeState => NodeCommands.Apply(transaction, envelope.ChangeNodeState),
+        Case.ChangeNodeTags => NodeCommands.Apply(transaction, envelope.ChangeNodeTags),
+        Case.RecordSource => MachineCommands.Apply(transaction, envelope.RecordSource),
+        Case.RecordTold => NotificationCommand.Apply(transaction, envelope.RecordTold),
+        Case.KeepNode => MachineCommands.Apply(transaction, envelope.KeepNode),
+        Case.OperateNode => OperateCommand.Apply(transaction, envelope.OperateNode),
+        Case.ReportNode => NodeCommands.Apply(transaction, envelope.ReportNode),
+        Case.PutComponent => ComponentCommands.Apply(transaction, envelope.PutComponent),
+        Case.ChangeComponent => ComponentCommands.Apply(transaction, envelope.ChangeComponent),
+        Case.DeleteComponent => ComponentCommands.Apply(transaction, envelope.DeleteComponent),
+        Case.Decide => DecideCommand.Apply(transaction, envelope.Decide),
+        Case.RecordStatuses => StatusCommands.Apply(transaction, envelope.RecordStatuses),
+        Case.SetGrace => StatusCommands.Apply(transaction, envelope.SetGrace),
+        Case.PutJob => JobCommand.Apply(transaction, records, envelope.PutJob),
+        Case.AddUsers => UserCommands.Apply(transaction, records, envelope.AddUsers),
+        Case.RemoveUsers => UserCommands.Apply(transaction, records, envelope.RemoveUsers),
+        Case.ReplicateUser => UserReplicaCommand.Apply(transaction, records, envelope.ReplicateUser),
         _ => Reply.Invalid("the entry holds no command that this version knows; nothing was changed"),
     };
 

@@ -31,10 +31,10 @@ public static class CommandVersions
     /// Returns the version that a node must support to apply the command: that of the newest field, value, setting or component
     /// key that it uses.
     /// </summary>
-    public static uint Of(CommandEnvelope command) => Math.Max(FieldVersions.Of(command), command.CommandCase switch
+    public static uint RequiredBy(CommandEnvelope command) => Math.Max(FieldVersions.RequiredBy(command), command.CommandCase switch
     {
         Case.SetVars => command.SetVars.Writes.Aggregate(First, (needs, write) => Math.Max(needs, SettingRule.SinceOf(write.Key))),
-        Case.PutComponent => command.PutComponent.Writes.Aggregate(First, (needs, write) => Math.Max(needs, SpecVersions.Of(write.SpecJson, Known))),
+        Case.PutComponent => command.PutComponent.Writes.Aggregate(First, (needs, write) => Math.Max(needs, SpecVersions.RequiredVersion(write.SpecJson, Known))),
         _ => First,
     });
 
@@ -42,20 +42,20 @@ public static class CommandVersions
     /// The oldest version that can run in the same cluster as this one. Older clusters must upgrade to the intermediate release
     /// first.
     /// </summary>
-    public const uint Beside = Third;
+    public const uint MinCompatible = Third;
 
     /// <summary>
     /// Returns the version at which the command has its full effect: putting a component keeps earlier versions for automatic
     /// rollback, and users removed from an instance leave a tombstone.
     /// </summary>
-    public static uint Wanted(CommandEnvelope command) => command.CommandCase is Case.PutComponent or Case.RemoveUsers || command.PutJob is { Users.Count: > 0 } || ChangesHistory(command) ? Math.Max(Fifth, Of(command)) : Of(command);
+    public static uint PreferredBy(CommandEnvelope command) => command.CommandCase is Case.PutComponent or Case.RemoveUsers || command.PutJob is { Users.Count: > 0 } || ChangesHistory(command) ? Math.Max(Fifth, RequiredBy(command)) : RequiredBy(command);
 
     /// <summary>These decisions record which copies of an instance's data exist, from version 5 on.</summary>
     private static bool ChangesHistory(CommandEnvelope command) =>
         command.Decide?.Decisions.Any(decision => decision.Action is DecideCommand.StandbyAction or "remove") == true;
 
     /// <summary>Returns a node that does not support the version, or null if all do.</summary>
-    public static Node? Behind(ClusterState state, uint version) => state.Nodes.Living.FirstOrDefault(node => node.CommandVersion < version);
+    public static Node? FindNodeBehind(ClusterState state, uint version) => state.Nodes.Active.FirstOrDefault(node => node.CommandVersion < version);
 
     /// <summary>
     /// Checked by the leader before it appends a command to the log. A node stops at a command or version raise that it does not
@@ -63,18 +63,18 @@ public static class CommandVersions
     /// </summary>
     /// <param name="raise">The version to raise the cluster to first, or 0.</param>
     /// <returns>The rejection, or null if the command may be written.</returns>
-    public static CommandReply? Before(ClusterState state, CommandEnvelope command, out uint raise)
+    public static CommandReply? CheckBeforePropose(ClusterState state, CommandEnvelope command, out uint raise)
     {
-        var (needed, wanted) = (Of(command), Wanted(command));
-        var version = Math.Max(needed, Math.Min(wanted, state.Nodes.Living.Select(node => node.CommandVersion).DefaultIfEmpty(wanted).Min()));
+        var (needed, wanted) = (RequiredBy(command), PreferredBy(command));
+        var version = Math.Max(needed, Math.Min(wanted, state.Nodes.Active.Select(node => node.CommandVersion).DefaultIfEmpty(wanted).Min()));
         raise = version > state.Cluster?.ClusterVersion ? version : 0;
-        return raise == 0 ? null : Refusal(state, needed);
+        return raise == 0 ? null : RejectIfNodesBehind(state, needed);
     }
 
     /// <summary>Returns a rejection that lists the nodes that do not support the version, or null if all do.</summary>
-    private static CommandReply? Refusal(ClusterState state, uint version)
+    private static CommandReply? RejectIfNodesBehind(ClusterState state, uint version)
     {
-        var older = state.Nodes.Living.Where(node => node.CommandVersion < version).Select(node => $"{node.Name} (pryvd {ReleaseOf(node)})").ToList();
+        var older = state.Nodes.Active.Where(node => node.CommandVersion < version).Select(node => $"{node.Name} (pryvd {ReleaseOf(node)})").ToList();
         return older.Count == 0 ? null : Reply.Conflict(
             $"this needs pryvd {ReleaseOf(version)} on all nodes, and {older.Count} {(older.Count == 1 ? "has" : "have")} an older one: {string.Join(", ", older.Take(5))}{(older.Count > 5 ? " ..." : "")}. "
             + "Nothing was changed. Upgrade them first, or decommission those that are permanently gone");

@@ -12,7 +12,7 @@ namespace Pryvd.Commands;
 /// </summary>
 internal static class ComponentCommands
 {
-    public static CommandReply Apply(Draft draft, PutComponent command)
+    public static CommandReply Apply(StateTransaction transaction, PutComponent command)
     {
         if (command.Writes.Count is 0 or > Limits.WritesInCommand || HasRepeatedName(command))
         {
@@ -22,22 +22,22 @@ internal static class ComponentCommands
         var versions = new List<long>(command.Writes.Count);
         foreach (var write in command.Writes)
         {
-            if (Put(draft, write, out var version) is { } refusal)
+            if (Put(transaction, write, out var version) is { } rejection)
             {
-                return refusal;
+                return rejection;
             }
 
             versions.Add(version);
         }
 
-        return CheckWhole(draft) ?? Reply.Ok(versions);
+        return CheckClusterLimits(transaction) ?? Reply.Ok(versions);
     }
 
-    public static CommandReply Apply(Draft draft, ChangeComponent command)
+    public static CommandReply Apply(StateTransaction transaction, ChangeComponent command)
     {
-        if (Find(draft, command.Name, out var component) is { } refusal)
+        if (Find(transaction, command.Name, out var component) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         if (component.Deleting)
@@ -47,27 +47,27 @@ internal static class ComponentCommands
 
         if (command.HasStopped && command.Stopped != component.Stopped)
         {
-            if (command.Stopped && draft.State.Cluster!.ClusterVersion >= CommandVersions.Fifth)
+            if (command.Stopped && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fifth)
             {
                 // An update of the stopped component can then roll back to this version.
-                draft.NoteRun(component);
+                transaction.MarkAsRun(component);
             }
 
-            component = Change(draft, component, component with { Stopped = command.Stopped }, command.Stopped ? "component.stopped" : "component.started");
+            component = Change(transaction, component, component with { Stopped = command.Stopped }, command.Stopped ? "component.stopped" : "component.started");
             if (!command.Stopped)
             {
-                ScheduledRuns.Resume(draft, component);
+                ScheduledRuns.Resume(transaction, component);
             }
         }
 
-        return UpdateSteps.Apply(draft, component, command) ?? Restart(draft, component, command) ?? Reply.Ok([component.Version]);
+        return UpdateSteps.Apply(transaction, component, command) ?? Restart(transaction, component, command) ?? Reply.Ok([component.Version]);
     }
 
-    public static CommandReply Apply(Draft draft, DeleteComponent command)
+    public static CommandReply Apply(StateTransaction transaction, DeleteComponent command)
     {
-        if (Find(draft, command.Name, out var component) is { } refusal)
+        if (Find(transaction, command.Name, out var component) is { } rejection)
         {
-            return Deletions.Purge(draft, command) ?? refusal;
+            return Deletions.Purge(transaction, command) ?? rejection;
         }
 
         if (command.HasIfVersion && command.IfVersion != component.Version)
@@ -75,13 +75,13 @@ internal static class ComponentCommands
             return WrongVersion(component.Name, component.Version, command.IfVersion);
         }
 
-        var data = Deletions.Of(command);
-        if (!component.Deleting || (data != LeftData.Stays && data != component.LeftData))
+        var data = Deletions.DataPolicyOf(command);
+        if (!component.Deleting || (data != DataRetention.Stays && data != component.DataRetention))
         {
-            component = Change(draft, component, component with { Deleting = true, LeftData = data }, "component.deleting");
+            component = Change(transaction, component, component with { Deleting = true, DataRetention = data }, "component.deleting");
         }
 
-        Deletions.RemoveIfEmpty(draft, component);
+        Deletions.RemoveIfEmpty(transaction, component);
         return Reply.Ok([component.Version]);
     }
 
@@ -90,48 +90,48 @@ internal static class ComponentCommands
     private static bool HasRepeatedName(PutComponent command) =>
         command.Writes.DistinctBy(write => write.Name, StringComparer.Ordinal).Count() < command.Writes.Count;
 
-    private static CommandReply? Put(Draft draft, ComponentWrite write, out long version)
+    private static CommandReply? Put(StateTransaction transaction, ComponentWrite write, out long version)
     {
         version = 0;
-        if (Read(write, draft.State.Cluster!.ClusterVersion, out var spec) is { } invalid)
+        if (Read(write, transaction.State.Cluster!.ClusterVersion, out var spec) is { } invalid)
         {
             return Reply.Invalid(invalid);
         }
 
-        var old = draft.State.Running.Components.GetValueOrDefault(write.Name);
+        var old = transaction.State.Running.Components.GetValueOrDefault(write.Name);
         if (write.HasIfVersion && write.IfVersion != (old?.Version ?? 0))
         {
             return WrongVersion(write.Name, old?.Version ?? 0, write.IfVersion);
         }
 
-        var isBack = write.Returns && draft.State.Cluster!.ClusterVersion >= CommandVersions.Fourth;
-        if (old is { Deleting: true } && !isBack)
+        var isRollback = write.Returns && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth;
+        if (old is { Deleting: true } && !isRollback)
         {
             return Reply.Conflict($"component {write.Name} is being deleted; apply it again when pryvd component list no longer shows it");
         }
 
-        if (old is not null && LosesSight(draft, old.Spec, spec))
+        if (old is not null && WouldOrphanData(transaction, old.Spec, spec))
         {
             return Reply.Conflict($"component {write.Name} has data that it would not find again, because {(spec.Parts.Count > 0 ? "parts keep theirs in folders of their own" : "parts kept it in folders of their own")}. Apply it under another name, stop both, and copy the data to where the new one has it; 'pryvd component render' names the folders");
         }
 
         if (write.DataOfVersion > 0)
         {
-            if (draft.State.Running.Versions.Find(write.Name, write.DataOfVersion) is not { } target)
+            if (transaction.State.Running.Versions.Find(write.Name, write.DataOfVersion) is not { } target)
             {
                 return Reply.NotFound($"version {write.DataOfVersion} of {write.Name} is not in the history");
             }
 
             // This is always a new version, so that callers can wait until every instance has it.
-            DataRollbackDrafts.RequireReturn(draft, target, isAutomatic: false);
-            version = PutNew(draft, old, spec, write.SpecJson, isReturn: true).Version;
+            DataRollbackDrafts.RequireReturn(transaction, target, isAutomatic: false);
+            version = PutNew(transaction, old, spec, write.SpecJson, isRollback: true).Version;
             return null;
         }
 
-        var component = old is { Deleting: false } && old.SpecJson == write.SpecJson ? old : PutNew(draft, old, spec, write.SpecJson, write.Returns);
+        var component = old is { Deleting: false } && old.SpecJson == write.SpecJson ? old : PutNew(transaction, old, spec, write.SpecJson, write.Returns);
         if (write.Returns && old is { Deleting: false })
         {
-            DataRollbackDrafts.WaiveReturn(draft, component);
+            DataRollbackDrafts.WaiveReturn(transaction, component);
         }
 
         version = component.Version;
@@ -142,8 +142,8 @@ internal static class ComponentCommands
     /// A single-process component and a component with parts store their data at different paths in the home, so switching
     /// between them would orphan the data.
     /// </summary>
-    private static bool LosesSight(Draft draft, ComponentSpec old, ComponentSpec spec) =>
-        (old.Parts.Count > 0) != (spec.Parts.Count > 0) && old.KeepsData && draft.State.Running.Assignments.Of(old.Name).Any(held => held.HomeMade);
+    private static bool WouldOrphanData(StateTransaction transaction, ComponentSpec old, ComponentSpec spec) =>
+        (old.Parts.Count > 0) != (spec.Parts.Count > 0) && old.KeepsData && transaction.State.Running.Assignments.ForComponent(old.Name).Any(assignment => assignment.HomeMade);
 
     private static string? Read(ComponentWrite write, uint clusterVersion, out ComponentSpec spec)
     {
@@ -162,81 +162,81 @@ internal static class ComponentCommands
             return $"the spec of component '{Clip.To(write.Name, Names.MaxName)}' is that of '{Clip.To(spec.Name, Names.MaxName)}', or not in canonical form; apply it with this version of pryvd";
         }
 
-        return SpecRules.Problems(spec, clusterVersion >= CommandVersions.Second) is [var first, ..] ? $"component {spec.Name}, {first.Path}: {first.Message}" : null;
+        return SpecRules.Validate(spec, clusterVersion >= CommandVersions.Second) is [var first, ..] ? $"component {spec.Name}, {first.Path}: {first.Message}" : null;
     }
 
-    /// <param name="isReturn">Whether this is a rollback to a previous version.</param>
-    public static Component PutNew(Draft draft, Component? old, ComponentSpec spec, string specJson, bool isReturn)
+    /// <param name="isRollback">Whether this is a rollback to a previous version.</param>
+    public static Component PutNew(StateTransaction transaction, Component? old, ComponentSpec spec, string specJson, bool isRollback)
     {
-        var deleted = draft.State.Running.Deleted.GetValueOrDefault(spec.Name);
+        var deleted = transaction.State.Running.Deleted.GetValueOrDefault(spec.Name);
         var lastVersion = old?.Version ?? deleted?.Version ?? 0;
         var item = new Component
         {
             Spec = spec,
             SpecJson = specJson,
             Version = lastVersion + 1,
-            RunVersion = RunPart.VersionOf(spec, lastVersion + 1, old, draft.State.Running.Assignments, draft.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth }),
-            Stopped = old?.Stopped ?? (isReturn && deleted is { Stopped: true }),
+            RunVersion = RuntimeSpec.VersionOf(spec, lastVersion + 1, old, transaction.State.Running.Assignments, transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth }),
+            Stopped = old?.Stopped ?? (isRollback && deleted is { Stopped: true }),
             Deleting = false,
             RestartFrom = old?.RestartFrom ?? 0,
-            EmptyFrom = draft.State.Running.EmptyFrom(spec.Name),
-            Changed = draft.Index,
+            EmptyFrom = transaction.State.Running.EmptyFrom(spec.Name),
+            Changed = transaction.Index,
         };
-        var runsOn = old is not null && old.RunVersion == item.RunVersion && !old.Spec.Hooks.ContainsKey(HookNames.Release);
+        var keepsRunning = old is not null && old.RunVersion == item.RunVersion && !old.Spec.Hooks.ContainsKey(HookNames.Release);
         long released = 0;
         if (spec.Hooks.ContainsKey(HookNames.Release))
         {
-            released = isReturn || runsOn ? item.RunVersion : old?.Released ?? 0;
+            released = isRollback || keepsRunning ? item.RunVersion : old?.Released ?? 0;
         }
 
         item = item with { Released = released };
-        item = item with { Update = UpdateState.Begin(old, item, isReturn, draft.State.Cluster!.ClusterVersion >= CommandVersions.Fourth) };
-        draft.Keep(old, item);
-        return Change(draft, old, item, "component.put");
+        item = item with { Update = UpdateState.Start(old, item, isRollback, transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth) };
+        transaction.AddVersion(old, item);
+        return Change(transaction, old, item, "component.put");
     }
 
-    private static Component Change(Draft draft, Component? old, Component item, string kind)
+    private static Component Change(StateTransaction transaction, Component? old, Component item, string kind)
     {
-        var next = item with { Changed = draft.Index };
-        draft.Put(next);
-        draft.Emit(kind, Subject(next.Name), old is null ? "" : ComponentRow.Show(old), ComponentRow.Show(next));
+        var next = item with { Changed = transaction.Index };
+        transaction.Put(next);
+        transaction.Emit(kind, Subject(next.Name), old is null ? "" : ComponentRow.Show(old), ComponentRow.Show(next));
         return next;
     }
 
-    private static CommandReply? CheckWhole(Draft draft)
+    private static CommandReply? CheckClusterLimits(StateTransaction transaction)
     {
-        var components = draft.State.Running.Components;
+        var components = transaction.State.Running.Components;
         var instances = components.Values.Sum(component => (long)component.Spec.Copies);
         return components.Count > Limits.Components || instances > Limits.Instances
             ? Reply.Invalid($"the cluster would have {components.Count} components with {instances} instances; at most {Limits.Components} and {Limits.Instances} are allowed")
             : null;
     }
 
-    private static CommandReply? Restart(Draft draft, Component component, ChangeComponent command)
+    private static CommandReply? Restart(StateTransaction transaction, Component component, ChangeComponent command)
     {
         if (command.Restart.Count > ComponentSpec.MaxCount)
         {
             return Reply.Invalid($"a command restarts at most {ComponentSpec.MaxCount} instances, not {command.Restart.Count}");
         }
 
-        foreach (var instance in command.Restart.Select(number => InstanceId.Of(command.Name, number)))
+        foreach (var instance in command.Restart.Select(number => InstanceId.FromNumber(command.Name, number)))
         {
-            if (draft.State.Running.Assignments.Find(instance) is not { } found || !CanRestart(component, found))
+            if (transaction.State.Running.Assignments.Find(instance) is not { } found || !CanRestart(component, found))
             {
                 return Reply.Conflict($"instance {instance} does not run, so it cannot be restarted; pryvd component show {command.Name} shows those that do");
             }
 
-            Restart(draft, found);
+            Restart(transaction, found);
         }
 
         if (command.RestartAll)
         {
-            draft.State.Running.Assignments.Of(command.Name).Where(item => CanRestart(component, item)).ToList().ForEach(item => Restart(draft, item));
+            transaction.State.Running.Assignments.ForComponent(command.Name).Where(item => CanRestart(component, item)).ToList().ForEach(item => Restart(transaction, item));
         }
 
         if (command.RestartInTurn)
         {
-            Change(draft, component, component with { RestartFrom = draft.Index.Value }, "component.restart");
+            Change(transaction, component, component with { RestartFrom = transaction.Index.Value }, "component.restart");
         }
 
         return null;
@@ -245,18 +245,18 @@ internal static class ComponentCommands
     /// <summary>Restarting a scheduled instance between two runs starts a run now.</summary>
     private static bool CanRestart(Component component, Assignment item) => item.Wanted || (item.Spec.Schedule is not null && !component.Stopped && !item.Rollback.BlocksStart);
 
-    private static void Restart(Draft draft, Assignment item)
+    private static void Restart(StateTransaction transaction, Assignment item)
     {
-        if (item.Restart != draft.Index.Value)
+        if (item.Restart != transaction.Index.Value)
         {
-            draft.NoteRun(draft.State.Running.Components[item.Instance.Component]);
-            draft.Change(item, ScheduledRuns.Started(draft, item) with { Restart = draft.Index.Value, RestartsChanged = false }, "instance.restart");
+            transaction.MarkAsRun(transaction.State.Running.Components[item.Instance.Component]);
+            transaction.Change(item, ScheduledRuns.Started(transaction, item) with { Restart = transaction.Index.Value, RestartsChanged = false }, "instance.restart");
         }
     }
 
-    private static CommandReply? Find(Draft draft, string name, out Component component)
+    private static CommandReply? Find(StateTransaction transaction, string name, out Component component)
     {
-        var found = draft.State.Running.Components.GetValueOrDefault(name);
+        var found = transaction.State.Running.Components.GetValueOrDefault(name);
         component = found!;
         return found is null
             ? Reply.NotFound($"there is no component '{Clip.To(name, Names.MaxName)}'; pryvd component list shows those that exist")

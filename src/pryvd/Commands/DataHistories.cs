@@ -10,7 +10,7 @@ namespace Pryvd.Commands;
 public static class DataHistories
 {
     /// <summary>Whether every node can apply the decisions that record a history.</summary>
-    public static bool AreKnown(ClusterState state) => CommandVersions.Behind(state, CommandVersions.Fifth) is null;
+    public static bool AreKnown(ClusterState state) => CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is null;
 
     /// <summary>The decision that starts a new lineage, because a person replaces the instance's data.</summary>
     public static Decision Replacement(ClusterState state, Assignment held, string reason) => new()
@@ -23,10 +23,10 @@ public static class DataHistories
         AssignmentChanged = held.Changed.Value,
     };
 
-    internal static bool AreRecorded(Draft draft) => draft.State.Cluster is { ClusterVersion: >= CommandVersions.Fifth };
+    internal static bool AreRecorded(StateTransaction draft) => draft.State.Cluster is { ClusterVersion: >= CommandVersions.Fifth };
 
     /// <summary>The history after another node, or none, was chosen for the standby.</summary>
-    internal static DataHistory AfterStandbyChange(Draft draft, Assignment old, NodeId? keeper)
+    internal static DataHistory AfterStandbyChange(StateTransaction draft, Assignment old, NodeId? keeper)
     {
         var history = old.History;
         if (!AreRecorded(draft) || keeper == old.Standby)
@@ -45,7 +45,7 @@ public static class DataHistories
         }
 
         // During a handover the node that is replaced has no complete copy, so the one before it stays the fallback.
-        if (history.FormerStandby is null && LostHome.KeeperOf(draft.State, old) is { } former)
+        if (history.FormerStandby is null && LostHome.StandbyNodeOf(draft.State, old) is { } former)
         {
             history = history with { FormerStandby = former.Id, FormerStandbyTerm = history.StandbyTerm };
         }
@@ -65,7 +65,7 @@ public static class DataHistories
     }
 
     /// <summary>Adds the history and the standby to the record of a removed instance.</summary>
-    internal static LeftHome Remember(Draft draft, Assignment old, LeftHome left)
+    internal static OrphanedHome Remember(StateTransaction draft, Assignment old, OrphanedHome left)
     {
         if (!AreRecorded(draft))
         {
@@ -74,23 +74,23 @@ public static class DataHistories
 
         // No round completes after the removal, so an unfinished handover is undone.
         var former = old.History.FormerStandby is { } id ? draft.State.Nodes.Find(id) : null;
-        var keeper = former is { IsGone: false } ? former.Id : old.Standby;
+        var keeper = former is { IsRemoved: false } ? former.Id : old.Standby;
         var history = AfterStandbyChange(draft, old, keeper).WithoutFormerStandby() with { UsedMs = draft.TimeMs };
         return left with { Standby = keeper, History = history };
     }
 
     /// <summary>Gives an instance that is placed again its history and its standby back.</summary>
-    internal static Assignment Resume(Draft draft, Assignment placed)
+    internal static Assignment Resume(StateTransaction draft, Assignment placed)
     {
         var state = draft.State;
         var keepsOwnData = placed is { Spec: { KeepsData: true, OnEachNode: false }, Role: not InstanceRole.Follower };
-        if (!AreRecorded(draft) || !keepsOwnData || state.Running.LeftHomes.GetValueOrDefault(placed.Instance) is not { } left)
+        if (!AreRecorded(draft) || !keepsOwnData || state.Running.OrphanedHomes.GetValueOrDefault(placed.Instance) is not { } left)
         {
             return placed;
         }
 
         var resumed = placed with { HomeJob = left.Job, Standby = left.Standby, History = left.History with { UsedMs = 0 } };
-        if (!Standbys.AreOf(placed.Spec) || left.Standby == placed.Node || LostHome.KeeperOf(state, resumed) is null)
+        if (!Standbys.AreSupported(placed.Spec) || left.Standby == placed.Node || LostHome.StandbyNodeOf(state, resumed) is null)
         {
             resumed = resumed with { Standby = null, History = resumed.History.WithoutStandby() };
         }

@@ -9,7 +9,7 @@ namespace Pryvd.Commands;
 internal static class DataRollbackDrafts
 {
     /// <summary>Records the pre-update copy, so that the new version may start. Returns the error, or null.</summary>
-    public static string? RecordCopy(Draft draft, Decision decision, Component component, Assignment old)
+    public static string? RecordCopy(StateTransaction draft, Decision decision, Component component, Assignment old)
     {
         if (!DataRollbacks.AwaitsCopy(component, old) || old.Standby?.Value != decision.NodeId || decision.CopyMomentMs <= 0)
         {
@@ -19,7 +19,7 @@ internal static class DataRollbackDrafts
         var copy = new PreUpdateCopy(old.Standby!.Value, decision.CopyMomentMs, old.Rollback.DataVersion, old.SpecVersion, old.RunVersion);
 
         // The deadline of the update starts again, so the copy takes no time from the new version.
-        draft.Change(old, old with { Rollback = new RollbackData(0, copy, 0), GivenMs = draft.TimeMs }, "instance.copy_kept");
+        draft.Change(old, old with { Rollback = new RollbackData(0, copy, 0), VersionAssignedMs = draft.TimeMs }, "instance.copy_kept");
         return null;
     }
 
@@ -27,7 +27,7 @@ internal static class DataRollbackDrafts
     /// Records that the data was replaced for a rollback. The assignment keeps its index, because other decisions of the same
     /// job step refer to it.
     /// </summary>
-    public static string? RecordReturn(Draft draft, Component component, Assignment old)
+    public static string? RecordReturn(StateTransaction draft, Component component, Assignment old)
     {
         if (old.Wanted)
         {
@@ -42,7 +42,7 @@ internal static class DataRollbackDrafts
     }
 
     /// <summary>The record of an instance that a job moves. Only a failover names the time of the data that it continues with.</summary>
-    public static RollbackData AfterMove(Draft draft, Decision decision, Component component, Assignment old) =>
+    public static RollbackData AfterMove(StateTransaction draft, Decision decision, Component component, Assignment old) =>
         decision.CopyMomentMs == 0
             ? old.Rollback
             : Settled(draft, component, old, DataRollbacks.AfterFailover(component, old.Rollback, decision.CopyMomentMs));
@@ -50,11 +50,11 @@ internal static class DataRollbackDrafts
     /// <summary>Marks every instance and left home whose data is newer than the version that comes back.</summary>
     /// <param name="isAutomatic">Whether the planner decided on the rollback.</param>
     /// <returns>The time of the oldest copy that will come back; null if there is none.</returns>
-    public static long? RequireReturn(Draft draft, ComponentVersion target, bool isAutomatic)
+    public static long? RequireReturn(StateTransaction draft, ComponentVersion target, bool isAutomatic)
     {
         var state = draft.State;
         var moments = new List<long?>();
-        foreach (var assignment in state.Running.Assignments.Of(target.Component).Where(item => item.HomeMade).ToList())
+        foreach (var assignment in state.Running.Assignments.ForComponent(target.Component).Where(item => item.HomeMade).ToList())
         {
             var data = Marked(assignment.Rollback, DataRollbacks.DataVersionOf(assignment), assignment.History.ReplacedMs);
             if (data != assignment.Rollback)
@@ -64,12 +64,12 @@ internal static class DataRollbackDrafts
             }
         }
 
-        foreach (var home in state.Running.LeftHomes.Values.Where(item => item.Instance.Component == target.Component))
+        foreach (var home in state.Running.OrphanedHomes.Values.Where(item => item.Instance.Component == target.Component))
         {
             var data = Marked(home.Rollback, home.Rollback.DataVersion, home.History.ReplacedMs);
             if (data != home.Rollback)
             {
-                draft.Put(Tables.LeftHomes, home with { Rollback = data });
+                draft.Put(Tables.OrphanedHomes, home with { Rollback = data });
             }
         }
 
@@ -92,9 +92,9 @@ internal static class DataRollbackDrafts
     }
 
     /// <summary>A person has rolled back without the data, so the instances start on the data that they have.</summary>
-    public static void WaiveReturn(Draft draft, Component component)
+    public static void WaiveReturn(StateTransaction draft, Component component)
     {
-        foreach (var assignment in draft.State.Running.Assignments.Of(component.Name).Where(item => item.Rollback.BlocksStart).ToList())
+        foreach (var assignment in draft.State.Running.Assignments.ForComponent(component.Name).Where(item => item.Rollback.BlocksStart).ToList())
         {
             // An instance with an older version must still be updated before it starts.
             var dataVersion = assignment.SpecVersion == component.Version ? 0 : assignment.Rollback.DataVersion;
@@ -104,14 +104,14 @@ internal static class DataRollbackDrafts
     }
 
     /// <summary>If the instance has the present version, no update follows that would decide whether it may start.</summary>
-    private static RollbackData Settled(Draft draft, Component component, Assignment assignment, RollbackData data) =>
+    private static RollbackData Settled(StateTransaction draft, Component component, Assignment assignment, RollbackData data) =>
         data is { DataVersion: > 0, ReturnTo: 0 } && assignment.SpecVersion == component.Version
             ? DataRollbacks.AfterUpdate(draft.State, component, assignment with { Rollback = data })
             : data;
 
-    private static void Put(Draft draft, Assignment old, Assignment next, string eventKind)
+    private static void Put(StateTransaction draft, Assignment old, Assignment next, string eventKind)
     {
         draft.Put(next);
-        draft.Emit(eventKind, InstanceDrafts.Subject(old.Instance), draft.Show(old), draft.Show(next));
+        draft.Emit(eventKind, InstanceTransactionExtensions.Subject(old.Instance), draft.Show(old), draft.Show(next));
     }
 }

@@ -19,7 +19,7 @@ public static class DataRollbacks
     /// <summary>The record of an instance after it has been given the present version of its component.</summary>
     public static RollbackData AfterUpdate(ClusterState state, Component component, Assignment assignment)
     {
-        if (!AreRecorded(state) || !assignment.HomeMade || !Standbys.AreOf(assignment.Spec))
+        if (!AreRecorded(state) || !assignment.HomeMade || !Standbys.AreSupported(assignment.Spec))
         {
             return assignment.Rollback with { DataVersion = 0 };
         }
@@ -30,7 +30,7 @@ public static class DataRollbacks
     /// <summary>The record of an instance that is placed on the data that it left behind.</summary>
     public static RollbackData AfterPlacement(ClusterState state, Component component, RollbackData left)
     {
-        if (left.DataVersion == 0 || !Standbys.AreOf(component.Spec))
+        if (left.DataVersion == 0 || !Standbys.AreSupported(component.Spec))
         {
             return RollbackData.None;
         }
@@ -72,8 +72,8 @@ public static class DataRollbacks
         assignment.Rollback is { DataVersion: > 0, ReturnTo: 0 } && assignment.SpecVersion == component.Version;
 
     /// <summary>Whether the kept copy was made for this version, and the data has not been replaced since.</summary>
-    public static bool IsCopyFor(Assignment assignment, long version, KeptCopy? kept) =>
-        kept?.Version == version && kept.MomentMs >= assignment.History.ReplacedMs;
+    public static bool IsCopyFor(Assignment assignment, long version, PreUpdateSnapshot? kept) =>
+        kept?.Version == version && kept.SnapshotTimeMs >= assignment.History.ReplacedMs;
 
     /// <summary>
     /// Whether the standby must catch up before the instance stops for an update. The copy after the stop is then short, and
@@ -87,19 +87,19 @@ public static class DataRollbacks
         }
 
         var appliedMs = state.PastMs(state.Running.Versions.Find(component.Name, component.Version)?.TimeMs ?? 0);
-        return (standby is not { IsWhole: true } || standby.MomentMs < appliedMs)
+        return (standby is not { IsComplete: true } || standby.SnapshotTimeMs < appliedMs)
             && AfterUpdate(state, component, assignment).BlocksStart;
     }
 
     /// <summary>Whether the version ran the same program as the spec. False if the history no longer has the version.</summary>
     public static bool RunsSame(ClusterState state, long version, ComponentSpec spec) =>
         state.Running.Versions.Find(spec.Name, version) is { } known
-        && RunPart.Of(known.Spec, withFiles: true) == RunPart.Of(spec, withFiles: true);
+        && RuntimeSpec.Fingerprint(known.Spec, withFiles: true) == RuntimeSpec.Fingerprint(spec, withFiles: true);
 
     /// <summary>Decides whether the present version may start on the data at once, or needs a new copy first.</summary>
     private static RollbackData Admit(ClusterState state, Component component, RollbackData data)
     {
-        if (!component.Spec.Updating.BringsDataBack
+        if (!component.Spec.EffectiveUpdatePolicy.RollsBackData
             || component.Update.Stage == UpdateStage.Returning
             || RunsPresentVersion(state, component, data.DataVersion))
         {

@@ -17,12 +17,12 @@ internal static partial class DecideCommand
     /// Transfers a home to another node, which no other entry does (invariant 11). All data must be on the target node and the
     /// instance must be stopped.
     /// </summary>
-    private static string? Move(Draft draft, Decision decision, Component component, Assignment old, long job)
+    private static string? Move(StateTransaction transaction, Decision decision, Component component, Assignment old, long job)
     {
         var id = new NodeId(decision.NodeId);
-        if ((component.Deleting ? $"component {component.Name} is being deleted" : OutOfCount(component, old.Instance) ?? NotTakingHome(draft, old, id, decision.NodeChanged) ?? OtherCopy(draft, id, old.Instance) ?? BadPorts(draft, decision.Ports, old.Spec, id, old.Instance)) is { } problem)
+        if ((component.Deleting ? $"component {component.Name} is being deleted" : CheckInCount(component, old.Instance) ?? NotTakingHome(transaction, old, id, decision.NodeChanged) ?? CheckNoOtherCopy(transaction, id, old.Instance) ?? CheckPorts(transaction, decision.Ports, old.Spec, id, old.Instance)) is { } error)
         {
-            return problem;
+            return error;
         }
 
         if (old.Wanted || old.Node == id)
@@ -30,13 +30,13 @@ internal static partial class DecideCommand
             return $"{old.Instance} is not stopped, or is on that node already";
         }
 
-        draft.RemoveStatus(old.Instance);
-        var rollback = DataRollbackDrafts.AfterMove(draft, decision, component, old);
+        transaction.RemoveStatus(old.Instance);
+        var rollback = DataRollbackDrafts.AfterMove(transaction, decision, component, old);
         var next = old with
         {
             Rollback = rollback,
             Node = id,
-            Generation = draft.Index.Value,
+            Generation = transaction.Index.Value,
             ArrivalGeneration = 0,
             Wanted = !component.Stopped && old.Spec.Schedule is null && !rollback.BlocksStart,
             HomeMade = true,
@@ -48,30 +48,30 @@ internal static partial class DecideCommand
             History = DataHistories.AfterMove(old, id),
         };
         // An instance without data has no home to transfer. A home left behind by an earlier spec does not belong to this job.
-        next = old.Spec.KeepsData ? next : next with { HomeMade = false, HomeJob = HomeOn(draft, decision, old).Job };
-        draft.Change(old, WithReason(next, decision), "instance.moved");
+        next = old.Spec.KeepsData ? next : next with { HomeMade = false, HomeJob = HomeOn(transaction, decision, old).Job };
+        transaction.Change(old, WithReason(next, decision), "instance.moved");
         return null;
     }
 
     /// <summary>A failover goes to the node with the standby even if that node is cordoned or being drained.</summary>
-    private static string? NotTakingHome(Draft draft, Assignment old, NodeId id, long decidedFrom)
+    private static string? NotTakingHome(StateTransaction transaction, Assignment old, NodeId id, long decidedFrom)
     {
-        var isKeeper = DataHistories.AreRecorded(draft) && id == old.Standby
-            && draft.State.Nodes.Find(id) is { } node && CopyPolicy.AcceptsFailover(node) && node.Changed.Value == decidedFrom;
-        return isKeeper ? null : NotTaking(draft, id, decidedFrom);
+        var isKeeper = DataHistories.AreRecorded(transaction) && id == old.Standby
+            && transaction.State.Nodes.Find(id) is { } node && CopyPolicy.AcceptsFailover(node) && node.Changed.Value == decidedFrom;
+        return isKeeper ? null : CheckNodeAccepts(transaction, id, decidedFrom);
     }
 
-    private static string? Replace(Draft draft, Decision decision, Assignment old, long job)
+    private static string? Replace(StateTransaction transaction, Decision decision, Assignment old, long job)
     {
-        var history = old.History with { Lineage = draft.Index.Value, ReplacedMs = draft.TimeMs };
+        var history = old.History with { Lineage = transaction.Index.Value, ReplacedMs = transaction.TimeMs };
 
         // Data that a person adopts or forgets is not overwritten by a pending rollback. A restore job reports that itself.
         var rollback = job == 0 ? old.Rollback with { ReturnTo = 0 } : old.Rollback;
-        draft.Change(old, WithReason(old with { History = history, Rollback = rollback }, decision), "instance.data_replaced");
+        transaction.Change(old, WithReason(old with { History = history, Rollback = rollback }, decision), "instance.data_replaced");
         return null;
     }
 
-    private static string? FinishHandover(Draft draft, Decision decision, Assignment old)
+    private static string? FinishHandover(StateTransaction transaction, Decision decision, Assignment old)
     {
         if (old.History.FormerStandby is null || old.Standby?.Value != decision.NodeId)
         {
@@ -79,8 +79,8 @@ internal static partial class DecideCommand
         }
 
         var next = old with { History = old.History.WithoutFormerStandby() };
-        draft.Put(next);
-        draft.Emit("instance.standby", InstanceDrafts.Subject(old.Instance), draft.Show(old), draft.Show(WithReason(next, decision)));
+        transaction.Put(next);
+        transaction.Emit("instance.standby", InstanceTransactionExtensions.Subject(old.Instance), transaction.Show(old), transaction.Show(WithReason(next, decision)));
         return null;
     }
 
@@ -88,29 +88,29 @@ internal static partial class DecideCommand
     /// Sets the standby node. The assignment's change index stays the same, because nothing changes for the node that has the
     /// home.
     /// </summary>
-    private static string? Keep(Draft draft, Decision decision, Assignment old)
+    private static string? SetStandby(StateTransaction transaction, Decision decision, Assignment old)
     {
-        NodeId? keeper = decision.NodeId.Length == 0 ? null : new NodeId(decision.NodeId);
-        if (keeper == old.Node || !Standbys.AreOf(old.Spec))
+        NodeId? standbyNode = decision.NodeId.Length == 0 ? null : new NodeId(decision.NodeId);
+        if (standbyNode == old.Node || !Standbys.AreSupported(old.Spec))
         {
             return $"{old.Instance} has its home on that node, or nothing that could be copied";
         }
 
-        if (keeper is { } node && node != old.History.FormerStandby && NotTaking(draft, node, decision.NodeChanged) is { } problem)
+        if (standbyNode is { } node && node != old.History.FormerStandby && CheckNodeAccepts(transaction, node, decision.NodeChanged) is { } error)
         {
-            return problem;
+            return error;
         }
 
-        var next = old with { Standby = keeper, History = DataHistories.AfterStandbyChange(draft, old, keeper) };
-        draft.Put(next);
-        draft.Emit("instance.standby", InstanceDrafts.Subject(old.Instance), draft.Show(old), draft.Show(WithReason(next, decision)));
+        var next = old with { Standby = standbyNode, History = DataHistories.AfterStandbyChange(transaction, old, standbyNode) };
+        transaction.Put(next);
+        transaction.Emit("instance.standby", InstanceTransactionExtensions.Subject(old.Instance), transaction.Show(old), transaction.Show(WithReason(next, decision)));
         return null;
     }
 
     /// <summary>Changes the roles of both copies in one entry, so there are never two primaries, or none.</summary>
-    private static string? MakePrimary(Draft draft, Decision decision, Component component, Assignment old)
+    private static string? MakePrimary(StateTransaction transaction, Decision decision, Component component, Assignment old)
     {
-        var primary = draft.State.Running.Assignments.PrimaryOf(old.Instance);
+        var primary = transaction.State.Running.Assignments.PrimaryOf(old.Instance);
         if (component.Deleting || component.Stopped || old is not { Role: InstanceRole.Follower, Wanted: true })
         {
             return $"{old.Instance} cannot take over: it follows nobody, or shall not run";
@@ -123,13 +123,13 @@ internal static partial class DecideCommand
 
         if (primary is not null)
         {
-            draft.RemoveStatus(primary.Instance);
-            draft.Change(primary, WithReason(primary.As(InstanceRole.Follower, draft.Index.Value) with { Wanted = true }, decision), "instance.demoted");
+            transaction.RemoveStatus(primary.Instance);
+            transaction.Change(primary, WithReason(primary.WithRole(InstanceRole.Follower, transaction.Index.Value) with { Wanted = true }, decision), "instance.demoted");
         }
 
-        Unsync(draft, draft.State.Running.Assignments.CopiesOf(old.Instance));
-        draft.RemoveStatus(old.Instance);
-        draft.Change(old, WithReason(old.As(component.Spec.IsReplicated ? InstanceRole.Primary : InstanceRole.Alone, draft.Index.Value), decision), "instance.promoted");
+        MarkOutOfSync(transaction, transaction.State.Running.Assignments.CopiesOf(old.Instance));
+        transaction.RemoveStatus(old.Instance);
+        transaction.Change(old, WithReason(old.WithRole(component.Spec.IsReplicated ? InstanceRole.Primary : InstanceRole.Alone, transaction.Index.Value), decision), "instance.promoted");
         return null;
     }
 }

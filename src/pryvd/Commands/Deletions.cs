@@ -13,46 +13,46 @@ namespace Pryvd.Commands;
 internal static class Deletions
 {
     /// <summary>While any deleted component is waiting to expire, a command is written at least this often.</summary>
-    public const long PaceMs = MsOfHour;
+    public const long WriteIntervalMs = MsPerHour;
 
-    private const long MsOfHour = 3_600_000;
+    private const long MsPerHour = 3_600_000;
 
     /// <summary>Twice the write interval, to allow for a leader change.</summary>
-    private const long LongestPauseMs = 2 * PaceMs;
+    private const long MaxWriteGapMs = 2 * WriteIntervalMs;
 
-    public static LeftData Of(DeleteComponent command) => ComponentWords.TryParse<LeftData>(command.Data, out var data) ? data : LeftData.Stays;
+    public static DataRetention DataPolicyOf(DeleteComponent command) => ComponentEnumNames.TryParse<DataRetention>(command.Data, out var data) ? data : DataRetention.Stays;
 
     /// <summary>Removes a component that is being deleted, together with its last assignment.</summary>
-    public static void RemoveIfEmpty(Draft draft, Component component)
+    public static void RemoveIfEmpty(StateTransaction transaction, Component component)
     {
-        if (!component.Deleting || draft.State.Running.Assignments.Of(component.Name).Any())
+        if (!component.Deleting || transaction.State.Running.Assignments.ForComponent(component.Name).Any())
         {
             return;
         }
 
-        var deleted = new DeletedComponent(component.Name, component.Version, draft.Index);
-        var isKept = draft.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth };
-        draft.Remove(component, !isKept ? deleted : deleted with
+        var deleted = new DeletedComponent(component.Name, component.Version, transaction.Index);
+        var isRetained = transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth };
+        transaction.Remove(component, !isRetained ? deleted : deleted with
         {
             Stopped = component.Stopped,
-            EndsMs = component.LeftData == LeftData.Expires ? draft.TimeMs + (draft.State.Settings.DeletedHours * MsOfHour) : 0,
+            ExpiresMs = component.DataRetention == DataRetention.Expires ? transaction.TimeMs + (transaction.State.Settings.DeletedHours * MsPerHour) : 0,
             EmptyFrom = component.EmptyFrom,
         });
-        draft.Emit("component.removed", ComponentCommands.Subject(component.Name), ComponentRow.Show(component), "");
-        if (!isKept)
+        transaction.Emit("component.removed", ComponentCommands.Subject(component.Name), ComponentRow.Show(component), "");
+        if (!isRetained)
         {
-            draft.RemoveVersions(component.Name);
+            transaction.RemoveVersions(component.Name);
         }
-        else if (component.LeftData == LeftData.Purged)
+        else if (component.DataRetention == DataRetention.Purged)
         {
-            Purge(draft, draft.State.Running.Deleted[component.Name]);
+            Purge(transaction, transaction.State.Running.Deleted[component.Name]);
         }
 
-        if (draft.State.Running.Deleted.Count > Limits.DeletedComponents)
+        if (transaction.State.Running.Deleted.Count > Limits.DeletedComponents)
         {
-            var oldest = draft.State.Running.Deleted.Values.MinBy(item => item.Deleted)!;
-            draft.Remove(Tables.DeletedComponents, oldest);
-            draft.RemoveVersions(oldest.Name);
+            var oldest = transaction.State.Running.Deleted.Values.MinBy(item => item.Deleted)!;
+            transaction.Remove(Tables.DeletedComponents, oldest);
+            transaction.RemoveVersions(oldest.Name);
         }
     }
 
@@ -61,40 +61,40 @@ internal static class Deletions
     /// cluster was off or its clocks jumped, so all expiry times are postponed by that gap. Neither downtime nor a wrong time
     /// server can cause data to be deleted.
     /// </summary>
-    /// <param name="draft">The transaction of the first command after the gap.</param>
+    /// <param name="transaction">The transaction of the first command after the gap.</param>
     /// <param name="passedMs">Time since the previous command.</param>
-    public static void Pass(Draft draft, long passedMs)
+    public static void AdvanceTime(StateTransaction transaction, long passedMs)
     {
-        if (passedMs > LongestPauseMs)
+        if (passedMs > MaxWriteGapMs)
         {
-            MoveEnds(draft, passedMs);
+            ShiftExpiries(transaction, passedMs);
         }
     }
 
     /// <summary>
     /// Shifts all expiry times when the clock jumps in either direction, so that the remaining time stays the same.
     /// </summary>
-    public static void MoveEnds(Draft draft, long byMs) => ChangeEnds(draft, endsMs => Math.Max(1, endsMs + byMs));
+    public static void ShiftExpiries(StateTransaction transaction, long byMs) => ChangeExpiries(transaction, endsMs => Math.Max(1, endsMs + byMs));
 
     /// <summary>
     /// Cancels all expiries. A recovered or restored state may not know that a deleted component was brought back, so its data
     /// must not be deleted automatically.
     /// </summary>
-    public static void Stay(Draft draft) => ChangeEnds(draft, _ => 0);
+    public static void CancelExpiries(StateTransaction transaction) => ChangeExpiries(transaction, _ => 0);
 
-    private static void ChangeEnds(Draft draft, Func<long, long> change)
+    private static void ChangeExpiries(StateTransaction transaction, Func<long, long> change)
     {
-        if (draft.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth })
+        if (transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth })
         {
-            draft.State.Running.Deleted.Values.Where(item => item.EndsMs > 0).ToList().ForEach(item => draft.Put(Tables.DeletedComponents, item with { EndsMs = change(item.EndsMs) }));
+            transaction.State.Running.Deleted.Values.Where(item => item.ExpiresMs > 0).ToList().ForEach(item => transaction.Put(Tables.DeletedComponents, item with { ExpiresMs = change(item.ExpiresMs) }));
         }
     }
 
     /// <summary>Purges what remains of a component that is already deleted.</summary>
     /// <returns>Null if the command is not a purge, or no such deleted component exists.</returns>
-    public static CommandReply? Purge(Draft draft, DeleteComponent command)
+    public static CommandReply? Purge(StateTransaction transaction, DeleteComponent command)
     {
-        if (Of(command) != LeftData.Purged || draft.State.Running.Deleted.GetValueOrDefault(command.Name) is not { } deleted)
+        if (DataPolicyOf(command) != DataRetention.Purged || transaction.State.Running.Deleted.GetValueOrDefault(command.Name) is not { } deleted)
         {
             return null;
         }
@@ -104,19 +104,19 @@ internal static class Deletions
             return ComponentCommands.WrongVersion(deleted.Name, deleted.Version, command.IfVersion);
         }
 
-        if (deleted.LeftData != LeftData.Purged)
+        if (deleted.DataRetention != DataRetention.Purged)
         {
-            Purge(draft, deleted);
+            Purge(transaction, deleted);
         }
 
         return Reply.Ok([deleted.Version]);
     }
 
-    private static void Purge(Draft draft, DeletedComponent deleted)
+    private static void Purge(StateTransaction transaction, DeletedComponent deleted)
     {
-        draft.Put(Tables.DeletedComponents, deleted with { EndsMs = 0, EmptyFrom = draft.Index.Value });
-        draft.RemoveVersions(deleted.Name);
-        draft.State.Running.LeftHomes.Values.Where(home => home.Instance.Component == deleted.Name).ToList().ForEach(home => draft.Remove(Tables.LeftHomes, home));
-        draft.Emit("component.purged", ComponentCommands.Subject(deleted.Name), "", "");
+        transaction.Put(Tables.DeletedComponents, deleted with { ExpiresMs = 0, EmptyFrom = transaction.Index.Value });
+        transaction.RemoveVersions(deleted.Name);
+        transaction.State.Running.OrphanedHomes.Values.Where(home => home.Instance.Component == deleted.Name).ToList().ForEach(home => transaction.Remove(Tables.OrphanedHomes, home));
+        transaction.Emit("component.purged", ComponentCommands.Subject(deleted.Name), "", "");
     }
 }

@@ -30,7 +30,7 @@ public readonly record struct EntryCommand(LogIndex Index, CommandEnvelope? Enve
     /// Returns a non-null result if the command needs a newer version, in which case this node must stop applying before it
     /// (M13).
     /// </summary>
-    public NewerCommand? Gate()
+    public NewerCommand? CheckVersion()
     {
         var needs = Math.Max(Envelope?.Version ?? 0, Envelope?.RaiseClusterVersion?.Version ?? 0);
         return needs > CommandVersions.Known ? new NewerCommand(Index, needs) : null;
@@ -44,7 +44,7 @@ public readonly record struct EntryCommand(LogIndex Index, CommandEnvelope? Enve
 public sealed record NewerCommand(LogIndex Index, uint Needs)
 {
     /// <summary>Explains what happened and which version to install: that of a node that understands the command.</summary>
-    public string Told(ClusterState state) =>
+    public string Describe(ClusterState state) =>
         $"stopped applying before index {Index}: the command there was written by a newer version (it needs command set {Needs}, this build knows {CommandVersions.Known}). "
-        + $"No data was damaged; install {(state.Nodes.Living.FirstOrDefault(node => node.CommandVersion >= Needs) is { } newer ? $"pryvd {newer.Version}, as on {newer.Name}," : "the version that the other nodes run")} and start again.";
+        + $"No data was damaged; install {(state.Nodes.Active.FirstOrDefault(node => node.CommandVersion >= Needs) is { } newer ? $"pryvd {newer.Version}, as on {newer.Name}," : "the version that the other nodes run")} and start again.";
 }

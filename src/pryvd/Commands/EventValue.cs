@@ -9,7 +9,7 @@ namespace Pryvd.Commands;
 /// <summary>A value in an event: the value itself, or its size and hash when it is long.</summary>
 internal static class EventValue
 {
-    public static Utf8Text Of(Utf8Text json) =>
+    public static Utf8Text From(Utf8Text json) =>
         json.Bytes.Length <= Limits.EventValueCharacters || json.CharCount <= Limits.EventValueCharacters ? json : Summary(json.Bytes);
 
     /// <summary>
@@ -28,7 +28,7 @@ internal static class EventValue
 
         // A variable that was pruned and created again restarts at version 1, so ignore versions written after the event.
         Utf8Text Shown(long number) => find($"{number}{key[colon..]}") is { } found && found.Index <= at
-            ? Of(found.Shown)
+            ? From(found.DisplayValue)
             : new(new CanonicalJson().Number("version", number).End());
     }
 

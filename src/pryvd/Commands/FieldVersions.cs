@@ -13,54 +13,54 @@ namespace Pryvd.Commands;
 internal static class FieldVersions
 {
     /// <summary>Keyed by the field number in the envelope. Most commands have no nested fields to inspect.</summary>
-    private static readonly Dictionary<int, Mark> Commands = CommandEnvelope.Descriptor.Oneofs.Single().Fields.ToDictionary(field => field.FieldNumber, MarkOf);
+    private static readonly Dictionary<int, FieldRule> Commands = CommandEnvelope.Descriptor.Oneofs.Single().Fields.ToDictionary(field => field.FieldNumber, RuleOf);
 
-    /// <param name="Words">The allowed values of the field, each with the version that introduced it. Null for free text and
+    /// <param name="ValueVersions">The allowed values of the field, each with the version that introduced it. Null for free text and
     /// numbers.</param>
-    /// <param name="Below">The nested fields that can affect the version.</param>
-    private sealed record Mark(FieldDescriptor Field, uint Since, Dictionary<string, uint>? Words, Mark[] Below)
+    /// <param name="Children">The nested fields that can affect the version.</param>
+    private sealed record FieldRule(FieldDescriptor Field, uint Since, Dictionary<string, uint>? ValueVersions, FieldRule[] Children)
     {
-        public bool Matters => Since > CommandVersions.First || Words is not null || Below.Length > 0;
+        public bool AffectsVersion => Since > CommandVersions.First || ValueVersions is not null || Children.Length > 0;
     }
 
-    public static uint Of(CommandEnvelope command)
+    public static uint RequiredBy(CommandEnvelope command)
     {
-        if (!Commands.TryGetValue((int)command.CommandCase, out var mark))
+        if (!Commands.TryGetValue((int)command.CommandCase, out var rule))
         {
             return CommandVersions.First;
         }
 
-        return mark.Below.Length == 0 ? mark.Since : Of(mark, command);
+        return rule.Children.Length == 0 ? rule.Since : RequiredBy(rule, command);
     }
 
-    private static uint Of(Mark mark, IMessage message)
+    private static uint RequiredBy(FieldRule rule, IMessage message)
     {
-        var value = mark.Field.Accessor.GetValue(message);
-        var isSet = mark.Field.HasPresence ? mark.Field.Accessor.HasValue(message) : IsSet(value);
+        var value = rule.Field.Accessor.GetValue(message);
+        var isSet = rule.Field.HasPresence ? rule.Field.Accessor.HasValue(message) : IsSet(value);
         if (!isSet)
         {
             return CommandVersions.First;
         }
 
-        if (mark.Words is { } words)
+        if (rule.ValueVersions is { } values)
         {
-            return Math.Max(mark.Since, words.GetValueOrDefault((string)value!, CommandVersions.Known));
+            return Math.Max(rule.Since, values.GetValueOrDefault((string)value!, CommandVersions.Known));
         }
 
         return value switch
         {
-            IList list => list.OfType<IMessage>().Aggregate(mark.Since, (needs, item) => Math.Max(needs, OfParts(mark, item))),
-            IMessage part => Math.Max(mark.Since, OfParts(mark, part)),
-            _ => mark.Since,
+            IList list => list.OfType<IMessage>().Aggregate(rule.Since, (needs, item) => Math.Max(needs, RequiredByChildren(rule, item))),
+            IMessage part => Math.Max(rule.Since, RequiredByChildren(rule, part)),
+            _ => rule.Since,
         };
     }
 
-    private static uint OfParts(Mark mark, IMessage message)
+    private static uint RequiredByChildren(FieldRule rule, IMessage message)
     {
         var needs = CommandVersions.First;
-        foreach (var part in mark.Below)
+        foreach (var part in rule.Children)
         {
-            needs = Math.Max(needs, Of(part, message));
+            needs = Math.Max(needs, RequiredBy(part, message));
         }
 
         return needs;
@@ -76,14 +76,14 @@ internal static class FieldVersions
         _ => Convert.ToDouble(value, CultureInfo.InvariantCulture) != 0,
     };
 
-    private static Mark MarkOf(FieldDescriptor field)
+    private static FieldRule RuleOf(FieldDescriptor field)
     {
         var options = field.GetOptions();
-        var words = options?.GetExtension(CommandExtensions.Words);
-        return new Mark(
+        var values = options?.GetExtension(CommandExtensions.Words);
+        return new FieldRule(
             field,
             Math.Max(options?.GetExtension(CommandExtensions.Since) ?? 0, CommandVersions.First),
-            words is not { Count: > 0 } ? null : words.SelectMany(some => some.List.Split(' '), (some, word) => (word, some.Since)).ToDictionary(StringComparer.Ordinal),
-            field.FieldType != FieldType.Message || field.IsMap ? [] : [.. field.MessageType.Fields.InFieldNumberOrder().Select(MarkOf).Where(mark => mark.Matters)]);
+            values is not { Count: > 0 } ? null : values.SelectMany(some => some.List.Split(' '), (some, word) => (word, some.Since)).ToDictionary(StringComparer.Ordinal),
+            field.FieldType != FieldType.Message || field.IsMap ? [] : [.. field.MessageType.Fields.InFieldNumberOrder().Select(RuleOf).Where(rule => rule.AffectsVersion)]);
     }
 }

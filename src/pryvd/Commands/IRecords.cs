@@ -17,7 +17,7 @@ public interface IRecords
     User? FindUser(string component, string key);
 
     /// <summary>Returns the n-th oldest event, counting from 0, or null if there are not that many.</summary>
-    KeptEvent? OldestEvent(int number);
+    RetainedEvent? OldestEvent(int number);
 
     /// <summary>
     /// Returns the n-th oldest request with a stored reply, counting from 0 in order of id creation, or null if there are not
@@ -27,7 +27,7 @@ public interface IRecords
 }
 
 /// <summary>The parts of a stored event that pruning needs.</summary>
-public readonly record struct KeptEvent(EventPosition Position, long TimeMs) : IComparable<KeptEvent>
+public readonly record struct RetainedEvent(EventPosition Position, long TimeMs) : IComparable<RetainedEvent>
 {
-    public int CompareTo(KeptEvent other) => Position.CompareTo(other.Position);
+    public int CompareTo(RetainedEvent other) => Position.CompareTo(other.Position);
 }

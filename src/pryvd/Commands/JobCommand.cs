@@ -14,29 +14,29 @@ namespace Pryvd.Commands;
 internal static class JobCommand
 {
     /// <summary>Far more than the number of jobs in any epoch.</summary>
-    private const long JobsOfEpoch = 1_000_000;
+    private const long JobIdsPerEpoch = 1_000_000;
 
-    public static CommandReply Apply(Draft draft, IRecords records, PutJob command)
+    public static CommandReply Apply(StateTransaction transaction, IRecords records, PutJob command)
     {
-        if (JobRecords.Problem(command.Job) is { } problem)
+        if (JobRecords.Validate(command.Job) is { } error)
         {
-            return Reply.Invalid(problem);
+            return Reply.Invalid(error);
         }
 
-        if (command is { Id: 0, Repeatable: true } && draft.State.Jobs.Values.FirstOrDefault(job => IsSame(job, command.Job)) is { } same)
+        if (command is { Id: 0, Repeatable: true } && transaction.State.Jobs.Values.FirstOrDefault(job => IsSame(job, command.Job)) is { } same)
         {
             return Reply.Ok([same.Id]);
         }
 
-        var before = draft.State.Jobs.GetValueOrDefault(command.Id);
-        if (((command.Id == 0 ? StartRefusal(draft) : ChangeRefusal(command, before)) ?? SubjectRefusal(draft, command)) is { } refusal)
+        var before = transaction.State.Jobs.GetValueOrDefault(command.Id);
+        if (((command.Id == 0 ? CheckCanStart(transaction) : CheckCanChange(command, before)) ?? CheckSubjectsFree(transaction, command)) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
-        foreach (var wish in command.Nodes)
+        foreach (var nodeChange in command.Nodes)
         {
-            if (OperateCommand.Apply(draft, wish) is { Code: not ReplyCodes.Ok } refused)
+            if (OperateCommand.Apply(transaction, nodeChange) is { Code: not ReplyCodes.Ok } refused)
             {
                 return refused;
             }
@@ -44,7 +44,7 @@ internal static class JobCommand
 
         foreach (var decision in command.Decisions)
         {
-            if (DecideCommand.ApplyForJob(draft, decision, command.Id) is { } refused)
+            if (DecideCommand.ApplyForJob(transaction, decision, command.Id) is { } refused)
             {
                 return Reply.Conflict(refused);
             }
@@ -52,7 +52,7 @@ internal static class JobCommand
 
         foreach (var change in command.Users)
         {
-            if (UserCommands.Move(draft, records, change) is { } refused)
+            if (UserCommands.Move(transaction, records, change) is { } refused)
             {
                 return Reply.Conflict(refused);
             }
@@ -60,19 +60,19 @@ internal static class JobCommand
 
         foreach (var subject in command.Saved.Take(Limits.JobSubjects).Where(Names.IsKey))
         {
-            draft.PutBackup(subject);
+            transaction.PutBackup(subject);
         }
 
-        return Reply.Ok([Put(draft, before, command.Job)]);
+        return Reply.Ok([Put(transaction, before, command.Job)]);
     }
 
     private static bool IsSame(Job job, JobRecord record) =>
         job.State is JobState.Running or JobState.Waiting or JobState.Halted && job.Kind == record.Kind && job.Subjects.SequenceEqual(record.Subjects, StringComparer.Ordinal);
 
     /// <summary>Only one job at a time may work on a subject (O3).</summary>
-    private static CommandReply? SubjectRefusal(Draft draft, PutJob command)
+    private static CommandReply? CheckSubjectsFree(StateTransaction transaction, PutJob command)
     {
-        if (draft.State.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Id != command.Id && job.Subjects.Any(command.Job.Subjects.Contains)) is not { } first)
+        if (transaction.State.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Id != command.Id && job.Subjects.Any(command.Job.Subjects.Contains)) is not { } first)
         {
             return null;
         }
@@ -82,11 +82,11 @@ internal static class JobCommand
             $"job {first.Id} ({first.Kind}, started by {first.Actor}) is under way for {subject}, so nothing was started. 'pryvd job watch {first.Id}' follows it, 'pryvd job cancel {first.Id}' ends it");
     }
 
-    private static CommandReply? StartRefusal(Draft draft) => draft.State.Jobs.Values.Count(job => job.IsOpen) >= Limits.Jobs
+    private static CommandReply? CheckCanStart(StateTransaction transaction) => transaction.State.Jobs.Values.Count(job => job.IsOpen) >= Limits.Jobs
         ? Reply.Conflict($"{Limits.Jobs} jobs are under way, which is the most that may be; 'pryvd job list' shows them")
         : null;
 
-    private static CommandReply? ChangeRefusal(PutJob command, Job? before)
+    private static CommandReply? CheckCanChange(PutJob command, Job? before)
     {
         if (before is null)
         {
@@ -106,29 +106,29 @@ internal static class JobCommand
         return null;
     }
 
-    private static long Put(Draft draft, Job? before, JobRecord record)
+    private static long Put(StateTransaction transaction, Job? before, JobRecord record)
     {
         var known = before ?? new Job
         {
-            Id = NextId(draft.State),
+            Id = NextId(transaction.State),
             Kind = record.Kind,
             Subjects = [],
             Values = ImmutableSortedDictionary<string, string>.Empty,
             Step = record.Step,
-            Actor = draft.Actor,
-            Cause = draft.Cause,
-            StartedMs = draft.TimeMs,
+            Actor = transaction.Actor,
+            Cause = transaction.Cause,
+            StartedMs = transaction.TimeMs,
         };
-        var job = JobRecords.Read(known, record, $"{draft.State.Cluster?.Epoch}-{draft.Index}") with { ChangedMs = draft.TimeMs, Changed = draft.Index };
-        draft.Put(Tables.Jobs, job);
+        var job = JobRecords.Read(known, record, $"{transaction.State.Cluster?.Epoch}-{transaction.Index}") with { ChangedMs = transaction.TimeMs, Changed = transaction.Index };
+        transaction.Put(Tables.Jobs, job);
         var eventKind = (before, job.IsOpen) switch
         {
             (null, _) => "job.started",
             (_, true) => "job.changed",
             _ => "job.ended",
         };
-        draft.Emit(eventKind, $"job/{job.Id}", before is null ? "" : JobRow.Show(before), JobRow.Show(job));
-        Prune(draft, job);
+        transaction.Emit(eventKind, $"job/{job.Id}", before is null ? "" : JobRow.Show(before), JobRow.Show(job));
+        Prune(transaction, job);
         return job.Id;
     }
 
@@ -138,15 +138,15 @@ internal static class JobCommand
     /// </summary>
     private static long NextId(ClusterState state) => Math.Max(
         state.Jobs.IsEmpty ? 1 : state.Jobs.Keys.Last() + 1,
-        state.Cluster is { ClusterVersion: >= CommandVersions.Fourth } cluster ? ((cluster.Epoch.Value - Epoch.First.Value) * JobsOfEpoch) + 1 : 1);
+        state.Cluster is { ClusterVersion: >= CommandVersions.Fourth } cluster ? ((cluster.Epoch.Value - Epoch.First.Value) * JobIdsPerEpoch) + 1 : 1);
 
     /// <summary>Keeps only the most recent finished jobs. The newest job is always kept, so that its id is not reused.</summary>
-    private static void Prune(Draft draft, Job newest)
+    private static void Prune(StateTransaction transaction, Job newest)
     {
-        var ended = draft.State.Jobs.Values.Where(job => !job.IsOpen && job != newest).ToList();
+        var ended = transaction.State.Jobs.Values.Where(job => !job.IsOpen && job != newest).ToList();
         foreach (var job in ended.Take(ended.Count - Limits.Jobs))
         {
-            draft.Remove(Tables.Jobs, job);
+            transaction.Remove(Tables.Jobs, job);
         }
     }
 }

@@ -11,7 +11,7 @@ namespace Pryvd.Commands;
 public static class JobRecords
 {
     /// <summary>Builds the command that changes a job, or starts one if its id is 0.</summary>
-    public static PutJob Of(JobChange change)
+    public static PutJob ToProto(JobChange change)
     {
         var job = change.Job;
         var record = new JobRecord
@@ -34,28 +34,28 @@ public static class JobRecords
             Changed = job.Changed.Value,
             Job = record,
             Saved = { change.Saved },
-            Nodes = { change.Nodes.Select(wish => new OperateNode { Node = wish.Node, Action = wish.Action }) },
-            Decisions = { change.Instances.Select(Of) },
-            Users = { change.Users.Select(wish => new UserChange { Component = wish.To.Component, Key = wish.Key, From = wish.From.Ordinal, FromGeneration = wish.FromGeneration, To = wish.To.Ordinal, ToGeneration = wish.ToGeneration, Name = wish.NewName, Ends = wish.Ends }) },
+            Nodes = { change.Nodes.Select(requested => new OperateNode { Node = requested.Node, Action = requested.Action }) },
+            Decisions = { change.Instances.Select(ToProto) },
+            Users = { change.Users.Select(requested => new UserChange { Component = requested.To.Component, Key = requested.Key, From = requested.From.Ordinal, FromGeneration = requested.FromGeneration, To = requested.To.Ordinal, ToGeneration = requested.ToGeneration, Name = requested.NewName, Ends = requested.RemovesUser }) },
         };
     }
 
-    private static Decision Of(JobDecision wish)
+    private static Decision ToProto(JobDecision requested)
     {
         var decision = new Decision
         {
-            Component = wish.Instance.Component,
-            Ordinal = wish.Instance.Number,
-            Action = wish.Action,
-            NodeId = wish.Node.Value ?? "",
-            Reason = wish.Reason,
-            ComponentVersion = wish.ComponentVersion,
-            AssignmentChanged = wish.AssignmentChanged.Value,
-            NodeChanged = wish.NodeChanged.Value,
-            CopyMomentMs = wish.CopyMomentMs,
-            PrimaryChanged = wish.PrimaryChanged.Value,
+            Component = requested.Instance.Component,
+            Ordinal = requested.Instance.Number,
+            Action = requested.Action,
+            NodeId = requested.Node.Value ?? "",
+            Reason = requested.Reason,
+            ComponentVersion = requested.ComponentVersion,
+            AssignmentChanged = requested.AssignmentChanged.Value,
+            NodeChanged = requested.NodeChanged.Value,
+            CopyMomentMs = requested.CopyMomentMs,
+            PrimaryChanged = requested.PrimaryChanged.Value,
         };
-        foreach (var (name, number) in wish.Ports)
+        foreach (var (name, number) in requested.Ports)
         {
             decision.Ports.Add(name, number);
         }
@@ -64,9 +64,9 @@ public static class JobRecords
     }
 
     /// <summary>Returns an error message, or null if the record is valid.</summary>
-    internal static string? Problem(JobRecord? record)
+    internal static string? Validate(JobRecord? record)
     {
-        if (record is null || !Names.IsName(record.Kind) || !Names.IsName(record.Step) || !Words.TryParseJobState(record.State, out _))
+        if (record is null || !Names.IsName(record.Kind) || !Names.IsName(record.Step) || !EnumNames.TryParseJobState(record.State, out _))
         {
             return "the command holds no job: it has a kind, a step and a state";
         }
@@ -83,14 +83,14 @@ public static class JobRecords
     }
 
     /// <summary>A user subject contains the user's name, which allows more characters than a key.</summary>
-    private static bool IsSubject(string text) => Names.IsKey(text) || (text.StartsWith(UserEvent.Subject, StringComparison.Ordinal) && UserName.CanKeep(text[(text.LastIndexOf('/') + 1)..]));
+    private static bool IsSubject(string text) => Names.IsKey(text) || (text.StartsWith(UserEvent.Subject, StringComparison.Ordinal) && UserName.IsStorable(text[(text.LastIndexOf('/') + 1)..]));
 
     /// <summary>Returns the job with its mutable fields taken from a validated record.</summary>
     internal static Job Read(Job job, JobRecord record, string newWork) => job with
     {
         Subjects = [.. record.Subjects],
         Values = record.Values.ToImmutableSortedDictionary(StringComparer.Ordinal),
-        State = Words.TryParseJobState(record.State, out var state) ? state : JobState.Failed,
+        State = EnumNames.TryParseJobState(record.State, out var state) ? state : JobState.Failed,
         Step = record.Step,
         Message = Clip.To(record.Message, Job.MaxMessage),
         Work = record.Work is not { } work ? null : new JobWork

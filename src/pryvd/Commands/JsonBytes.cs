@@ -35,6 +35,6 @@ internal static class JsonBytes
     public static Utf8Text Trimmed(ByteString json)
     {
         var trimmed = json.Span.Trim(" \t\r\n"u8);
-        return trimmed.Length == json.Length ? Utf8Text.Of(json) : new Utf8Text(trimmed.ToArray());
+        return trimmed.Length == json.Length ? Utf8Text.Wrap(json) : new Utf8Text(trimmed.ToArray());
     }
 }

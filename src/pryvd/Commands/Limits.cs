@@ -26,7 +26,7 @@ public static class Limits
 
     public const int Nodes = 10_000;
 
-    public const int GoneNodes = 1_000;
+    public const int RemovedNodes = 1_000;
 
     public const int CommissionedNames = 20_000;
 
@@ -43,10 +43,10 @@ public static class Limits
     public const int DeletedComponents = 1_000;
 
     /// <summary>Maximum total length of the retained spec versions of one component.</summary>
-    public const int KeptSpecCharacters = 256 << 10;
+    public const int SpecHistoryCharacters = 256 << 10;
 
     /// <summary>Maximum number of removed instances whose data is tracked.</summary>
-    public const int LeftHomes = Instances;
+    public const int OrphanedHomes = Instances;
 
     /// <summary>Maximum number of read-only copies of users' data.</summary>
     public const int UserReplicas = 10_000;
@@ -99,5 +99,5 @@ public static class Limits
     public const int PrunedVersions = 64;
 
     /// <summary>Number of log entries for which the reply to a request is retained.</summary>
-    public const long KeptRequests = 1_000_000;
+    public const long ReplyRetentionEntries = 1_000_000;
 }

@@ -8,15 +8,15 @@ namespace Pryvd.Commands;
 /// <summary>Changes the member and the certificate of a known node, and dismisses it.</summary>
 internal static class MemberCommands
 {
-    public static CommandReply Apply(Draft draft, RejoinNode command)
+    public static CommandReply Apply(StateTransaction transaction, RejoinNode command)
     {
-        if (draft.FindLiving(command.NodeId, out var node) is { } refusal)
+        if (transaction.FindActive(command.NodeId, out var node) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         // An observer has no member id, so it rejoins only to report an older disk.
-        if ((!MemberId.TryParse(command.NewMember, out var member) && !(node.Member.IsNone && command is { DiskMs: > 0, NewMember: "" })) || NodeRecords.ReportProblem(command.Address, "", "") is not null)
+        if ((!MemberId.TryParse(command.NewMember, out var member) && !(node.Member.IsNone && command is { DiskMs: > 0, NewMember: "" })) || NodeRecords.ValidateReport(command.Address, "", "") is not null)
         {
             return Reply.Invalid($"node {node.Name} cannot rejoin as member '{Clip.To(command.NewMember, Names.MaxName)}' at '{Clip.To(command.Address, Names.MaxName)}': a member id and HOST:PORT are needed");
         }
@@ -31,25 +31,25 @@ internal static class MemberCommands
             return Reply.Conflict($"node {node.Name} is {(node.Member.IsNone ? "an observer" : $"member {node.Member}")} by now, not {Clip.To(command.OldMember, Names.MaxName)}; look at the state and propose again");
         }
 
-        return !member.IsNone && draft.State.Nodes.FindMember(member) is { } holder
+        return !member.IsNone && transaction.State.Nodes.FindMember(member) is { } holder
             ? Reply.Conflict($"member {member} belongs to node {holder.Name}; a member id is never used twice")
-            : Rejoin(draft, node, member, command);
+            : Rejoin(transaction, node, member, command);
     }
 
-    public static CommandReply Apply(Draft draft, RenewCertificate command)
+    public static CommandReply Apply(StateTransaction transaction, RenewCertificate command)
     {
-        if (draft.FindLiving(command.NodeId, out var node) is { } refusal)
+        if (transaction.FindActive(command.NodeId, out var node) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
-        if ((NodeRecords.CertificateProblem(command.Certificate) ?? NodeRecords.SealingKeyProblem(command.SealingKey)) is { } problem)
+        if ((NodeRecords.ValidateCertificate(command.Certificate) ?? NodeRecords.ValidateSealingKey(command.SealingKey)) is { } error)
         {
-            return Reply.Invalid(problem);
+            return Reply.Invalid(error);
         }
 
         var certificate = NodeRecords.CertificateOf(command.Certificate);
-        if (draft.State.Revoked.ContainsKey(certificate.Serial))
+        if (transaction.State.Revoked.ContainsKey(certificate.Serial))
         {
             return Reply.Conflict($"certificate {certificate.Serial} is revoked; node {node.Name} must ask for a new one");
         }
@@ -60,32 +60,32 @@ internal static class MemberCommands
             return Reply.Ok(node);
         }
 
-        var renewed = node with { Certificate = certificate, SealingKey = sealingKey, Changed = draft.Index };
-        draft.Put(Tables.Nodes, renewed);
-        draft.Emit("node.certificate", NodeDrafts.Subject(node.Name), Show(node), Show(renewed));
+        var renewed = node with { Certificate = certificate, SealingKey = sealingKey, Changed = transaction.Index };
+        transaction.Put(Tables.Nodes, renewed);
+        transaction.Emit("node.certificate", NodeTransactionExtensions.Subject(node.Name), Show(node), Show(renewed));
         return Reply.Ok(renewed);
     }
 
-    public static CommandReply Apply(Draft draft, DismissNode command)
+    public static CommandReply Apply(StateTransaction transaction, DismissNode command)
     {
-        if (draft.FindLiving(command.Node, out var node) is { } refusal)
+        if (transaction.FindActive(command.Node, out var node) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         return command.Why switch
         {
-            "expired" => Expire(draft, node),
-            "decommissioned" or "left" => Decommission(draft, node, command.Why),
+            "expired" => Expire(transaction, node),
+            "decommissioned" or "left" => Decommission(transaction, node, command.Why),
             _ => Reply.Invalid($"a node is dismissed as decommissioned, left or expired, not as '{Clip.To(command.Why, Names.MaxName)}'"),
         };
     }
 
-    private static CommandReply Rejoin(Draft draft, Node node, MemberId member, RejoinNode command)
+    private static CommandReply Rejoin(StateTransaction transaction, Node node, MemberId member, RejoinNode command)
     {
         // A node in maintenance or being drained keeps that state. Any other node must catch up before it is ready again. An
         // observer that becomes a candidate also keeps its state, since it already has the cluster's data.
-        var was = node.IsSilent ? node.Returning : node.State;
+        var was = node.IsUnresponsive ? node.StateOnReturn : node.State;
         var keepsState = was is NodeState.Maintenance or NodeState.Draining or NodeState.Decommissioning;
         var state = node.State;
         if (!node.Member.IsNone)
@@ -93,50 +93,50 @@ internal static class MemberCommands
             state = keepsState ? was : NodeState.Commissioning;
         }
 
-        if ((!node.Member.IsNone || command.DiskMs > 0) && draft.State.Cluster!.ClusterVersion >= CommandVersions.Fourth)
+        if ((!node.Member.IsNone || command.DiskMs > 0) && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth)
         {
             // The node's disk may be an older copy. Mark its replicas as out of sync, so that promoting one cannot lose writes.
-            DecideCommand.Unsync(draft, draft.State.Running.Assignments.On(node.Id));
+            DecideCommand.MarkOutOfSync(transaction, transaction.State.Running.Assignments.On(node.Id));
         }
 
-        var next = node.To(state) with { Member = member, Address = command.Address };
+        var next = node.WithState(state) with { Member = member, Address = command.Address };
         if (command.DiskMs > 0)
         {
-            next = next with { OldDisk = new OldDisk(command.DiskMs, draft.TimeMs, draft.Index) };
-            OldDisks.Settle(draft, next, command.Standbys);
+            next = next with { OldDisk = new OldDisk(command.DiskMs, transaction.TimeMs, transaction.Index) };
+            OldDisks.MarkOutdatedHomes(transaction, next, command.Standbys);
         }
 
-        return Reply.Ok(draft.Change(node, next, "node.rejoined"));
+        return Reply.Ok(transaction.Change(node, next, "node.rejoined"));
     }
 
-    private static CommandReply Expire(Draft draft, Node node)
+    private static CommandReply Expire(StateTransaction transaction, Node node)
     {
         if (node.State != NodeState.Commissioning)
         {
             return Reply.Conflict($"node {node.Name} is {node.State.Word()}; only a join that never came to an end expires. Decommission it instead");
         }
 
-        draft.Revoke(node, node.Certificate, "its join expired");
-        draft.Remove(node);
-        draft.Emit("node.expired", NodeDrafts.Subject(node.Name), NodeRow.Show(node), "");
+        transaction.Revoke(node, node.Certificate, "its join expired");
+        transaction.Remove(node);
+        transaction.Emit("node.expired", NodeTransactionExtensions.Subject(node.Name), NodeRow.Show(node), "");
         return Reply.Ok();
     }
 
-    private static CommandReply Decommission(Draft draft, Node node, string why)
+    private static CommandReply Decommission(StateTransaction transaction, Node node, string why)
     {
         if (!NodeLifecycle.Allows(node.State, NodeState.Decommissioned))
         {
-            node = draft.Change(node, node.To(NodeState.Decommissioning), "node.state");
+            node = transaction.Change(node, node.WithState(NodeState.Decommissioning), "node.state");
         }
 
-        draft.Revoke(node, node.Certificate, why);
-        var gone = draft.Change(node, node.To(NodeState.Decommissioned), "node.dismissed");
-        if (draft.State.Nodes.GoneCount > Limits.GoneNodes)
+        transaction.Revoke(node, node.Certificate, why);
+        var removed = transaction.Change(node, node.WithState(NodeState.Decommissioned), "node.dismissed");
+        if (transaction.State.Nodes.RemovedCount > Limits.RemovedNodes)
         {
-            draft.Remove(draft.State.Nodes.Gone.Last());
+            transaction.Remove(transaction.State.Nodes.Removed.Last());
         }
 
-        return Reply.Ok(gone);
+        return Reply.Ok(removed);
     }
 
     private static string Show(Node node) => new CanonicalJson()

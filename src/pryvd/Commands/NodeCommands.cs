@@ -7,37 +7,37 @@ namespace Pryvd.Commands;
 /// <summary>Changes the settings, the state and the tags of nodes, and records what they report.</summary>
 internal static class NodeCommands
 {
-    public static CommandReply Apply(Draft draft, CommissionNode command)
+    public static CommandReply Apply(StateTransaction transaction, CommissionNode command)
     {
         if (!Names.IsName(command.Name))
         {
             return Reply.Invalid($"'{Clip.To(command.Name, Names.MaxName)}' is no node name; it has letters, digits and ._- (at most {Names.MaxName})");
         }
 
-        var before = draft.State.Commissioned.GetValueOrDefault(command.Name);
-        if (before is null && draft.State.Commissioned.Count >= Limits.CommissionedNames)
+        var before = transaction.State.Commissioned.GetValueOrDefault(command.Name);
+        if (before is null && transaction.State.Commissioned.Count >= Limits.CommissionedNames)
         {
             return Reply.Conflict($"{Limits.CommissionedNames} names are remembered, which is the most that may be");
         }
 
-        var now = Merge(before ?? new Commissioned(command.Name, "", draft.State.FindMachine(command.Name)?.Machine.Tags ?? TagSet.Empty), command);
-        if ((NodeRecords.GroupProblem(command.Group) ?? now.Tags.Problem()) is { } problem)
+        var now = Merge(before ?? new Commissioned(command.Name, "", transaction.State.FindMachine(command.Name)?.Machine.Tags ?? TagSet.Empty), command);
+        if ((NodeRecords.ValidateGroup(command.Group) ?? now.Tags.Validate()) is { } error)
         {
-            return Reply.Invalid(problem);
+            return Reply.Invalid(error);
         }
 
         var writes = VarWrites.ForNode(command.Vars, command.Name);
-        return VarWrites.Check(draft, writes) ?? Commission(draft, before, now, writes);
+        return VarWrites.Check(transaction, writes) ?? Commission(transaction, before, now, writes);
     }
 
-    public static CommandReply Apply(Draft draft, ChangeNodeState command)
+    public static CommandReply Apply(StateTransaction transaction, ChangeNodeState command)
     {
-        if (draft.FindLiving(command.Node, out var node) is { } refusal)
+        if (transaction.FindActive(command.Node, out var node) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
-        if (!Words.TryParseState(command.From, out var from) || !Words.TryParseState(command.To, out var to) || to == NodeState.Decommissioned)
+        if (!EnumNames.TryParseState(command.From, out var from) || !EnumNames.TryParseState(command.To, out var to) || to == NodeState.Decommissioned)
         {
             return Reply.Invalid($"node {node.Name} cannot go from '{Clip.To(command.From, 32)}' to '{Clip.To(command.To, 32)}': both must be states, and decommissioned is reached by dismissing the node");
         }
@@ -49,17 +49,17 @@ internal static class NodeCommands
 
         if (!NodeLifecycle.Allows(from, to))
         {
-            return Reply.Conflict($"node {node.Name} cannot go from {from.Word()} to {to.Word()}; from there it can become {string.Join(", ", NodeLifecycle.After(from).Select(next => next.Word()))}");
+            return Reply.Conflict($"node {node.Name} cannot go from {from.Word()} to {to.Word()}; from there it can become {string.Join(", ", NodeLifecycle.NextStates(from).Select(next => next.Word()))}");
         }
 
-        return Reply.Ok(draft.Change(node, node.To(to), "node.state"));
+        return Reply.Ok(transaction.Change(node, node.WithState(to), "node.state"));
     }
 
-    public static CommandReply Apply(Draft draft, ChangeNodeTags command)
+    public static CommandReply Apply(StateTransaction transaction, ChangeNodeTags command)
     {
-        if (draft.FindLiving(command.Node, out var node) is { } refusal)
+        if (transaction.FindActive(command.Node, out var node) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         if (command.Remove.FirstOrDefault(key => !node.Tags.Has(key)) is { } absent)
@@ -70,25 +70,25 @@ internal static class NodeCommands
         }
 
         var tags = node.Tags.Without(command.Remove).With(TagSet.From(command.Set));
-        if (tags.Problem() is { } problem)
+        if (tags.Validate() is { } error)
         {
-            return Reply.Invalid(problem);
+            return Reply.Invalid(error);
         }
 
-        return tags.Equals(node.Tags) ? Reply.Ok(node) : Reply.Ok(Tag(draft, node, tags));
+        return tags.Equals(node.Tags) ? Reply.Ok(node) : Reply.Ok(Tag(transaction, node, tags));
     }
 
-    public static CommandReply Apply(Draft draft, ReportNode command)
+    public static CommandReply Apply(StateTransaction transaction, ReportNode command)
     {
-        if (draft.FindLiving(command.NodeId, out var node) is { } refusal)
+        if (transaction.FindActive(command.NodeId, out var node) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         var tags = TagSet.From(command.Tags);
-        if ((NodeRecords.ReportProblem(command.Address, command.Datacenter, command.Version) ?? tags.Problem()) is { } problem)
+        if ((NodeRecords.ValidateReport(command.Address, command.Datacenter, command.Version) ?? tags.Validate()) is { } error)
         {
-            return Reply.Invalid(problem);
+            return Reply.Invalid(error);
         }
 
         var reported = node with
@@ -99,19 +99,19 @@ internal static class NodeCommands
             CommandVersion = command.CommandVersion,
             ReportedTags = tags,
             ReportedWarnings = NodeWarnings.From(command.Warnings.Select(ReadWarning).OfType<NodeWarning>()),
-            Trouble = NodeRow.ReadTrouble(command.Trouble, command.TroubleText),
+            Condition = NodeRow.ReadCondition(command.Trouble, command.TroubleText),
         };
-        if (draft.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth } && reported with { ReportedTags = node.ReportedTags } == node && DiskCopies.IsOnlyCounted(node.ReportedTags, tags))
+        if (transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth } && reported with { ReportedTags = node.ReportedTags } == node && DiskCopies.DiffersOnlyInCounts(node.ReportedTags, tags))
         {
-            draft.Put(Tables.Nodes, reported);
+            transaction.Put(Tables.Nodes, reported);
             return Reply.Ok(reported);
         }
 
-        return reported == node ? Reply.Ok(node) : Reply.Ok(draft.Change(node, reported, reported.Trouble?.Kind == node.Trouble?.Kind ? "node.reported" : "node.trouble"));
+        return reported == node ? Reply.Ok(node) : Reply.Ok(transaction.Change(node, reported, reported.Condition?.Kind == node.Condition?.Kind ? "node.reported" : "node.trouble"));
     }
 
     private static NodeWarning? ReadWarning(NodeWarningRecord record) =>
-        Model.Components.ComponentWords.TryParse<NodeWarningKind>(record.Kind, out var kind) ? new NodeWarning(kind, record.Subject, record.ExpiresMs) : null;
+        Model.Components.ComponentEnumNames.TryParse<NodeWarningKind>(record.Kind, out var kind) ? new NodeWarning(kind, record.Subject, record.ExpiresMs) : null;
 
     private static Commissioned Merge(Commissioned before, CommissionNode command) => before with
     {
@@ -119,26 +119,26 @@ internal static class NodeCommands
         Tags = before.Tags.With(TagSet.From(command.Tags)),
     };
 
-    private static CommandReply Commission(Draft draft, Commissioned? before, Commissioned now, IReadOnlyList<VarWrite> writes)
+    private static CommandReply Commission(StateTransaction transaction, Commissioned? before, Commissioned now, IReadOnlyList<VarWrite> writes)
     {
         if (before != now)
         {
-            draft.Put(Tables.Commissioned, now);
-            draft.Emit("node.commissioned", NodeDrafts.Subject(now.Name), before is null ? "" : CommissionedRow.Show(before), CommissionedRow.Show(now));
+            transaction.Put(Tables.Commissioned, now);
+            transaction.Emit("node.commissioned", NodeTransactionExtensions.Subject(now.Name), before is null ? "" : CommissionedRow.Show(before), CommissionedRow.Show(now));
         }
 
-        if (draft.State.Nodes.FindLiving(now.Name) is { } node && (node.Group != now.Group || !node.Tags.Equals(now.Tags)))
+        if (transaction.State.Nodes.FindActive(now.Name) is { } node && (node.Group != now.Group || !node.Tags.Equals(now.Tags)))
         {
-            draft.Change(node, node with { Group = now.Group, Tags = now.Tags }, "node.changed");
+            transaction.Change(node, node with { Group = now.Group, Tags = now.Tags }, "node.changed");
         }
 
-        return VarWrites.Make(draft, writes);
+        return VarWrites.Apply(transaction, writes);
     }
 
-    private static Node Tag(Draft draft, Node node, TagSet tags)
+    private static Node Tag(StateTransaction transaction, Node node, TagSet tags)
     {
         // Tags are also stored by node name, so that a node that rejoins gets them back (M4).
-        draft.Put(Tables.Commissioned, new Commissioned(node.Name, node.Group, tags));
-        return draft.Change(node, node with { Tags = tags }, "node.tags");
+        transaction.Put(Tables.Commissioned, new Commissioned(node.Name, node.Group, tags));
+        return transaction.Change(node, node with { Tags = tags }, "node.tags");
     }
 }

@@ -14,7 +14,7 @@ public static class NodeRecords
     /// <summary>
     /// Converts a node to a record with its effective tags: the reported ones merged with those set in the cluster.
     /// </summary>
-    public static NodeRecord Of(Node node)
+    public static NodeRecord ToProto(Node node)
     {
         var record = new NodeRecord
         {
@@ -27,7 +27,7 @@ public static class NodeRecords
             Role = node.Role.Word(),
             Version = node.Version,
             CommandVersion = node.CommandVersion,
-            Certificate = Of(node.Certificate),
+            Certificate = ToProto(node.Certificate),
             SealingKey = node.SealingKey,
         };
         foreach (var (key, value) in node.EffectiveTags.Items)
@@ -39,7 +39,7 @@ public static class NodeRecords
     }
 
     /// <summary>Validates the record of a new node. Returns an error message, or null if it is valid.</summary>
-    internal static string? Problem(NodeRecord? record)
+    internal static string? Validate(NodeRecord? record)
     {
         if (record is null)
         {
@@ -56,15 +56,15 @@ public static class NodeRecords
             return $"'{Clip.To(record.Member, Names.MaxName)}' is no member id; it has 1 to 16 hexadecimal digits and is not 0, or is empty for an observer";
         }
 
-        return ReportProblem(record.Address, record.Datacenter, record.Version)
-            ?? GroupProblem(record.Group)
-            ?? TagSet.From(record.Tags).Problem()
-            ?? RoleProblem(record.Role)
-            ?? CertificateProblem(record.Certificate)
-            ?? SealingKeyProblem(record.SealingKey);
+        return ValidateReport(record.Address, record.Datacenter, record.Version)
+            ?? ValidateGroup(record.Group)
+            ?? TagSet.From(record.Tags).Validate()
+            ?? ValidateRole(record.Role)
+            ?? ValidateCertificate(record.Certificate)
+            ?? ValidateSealingKey(record.SealingKey);
     }
 
-    internal static string? ReportProblem(string address, string datacenter, string version)
+    internal static string? ValidateReport(string address, string datacenter, string version)
     {
         if (address.Length is 0 or > Limits.AddressCharacters || !address.Contains(':'))
         {
@@ -76,21 +76,21 @@ public static class NodeRecords
             : null;
     }
 
-    internal static string? GroupProblem(string group) => group.Length == 0 || Names.IsName(group)
+    internal static string? ValidateGroup(string group) => group.Length == 0 || Names.IsName(group)
         ? null
         : $"'{Clip.To(group, Names.MaxName)}' is no group; it has letters, digits and ._- (at most {Names.MaxName})";
 
-    internal static string? RoleProblem(string role) => Words.TryParseRole(role, out _)
+    internal static string? ValidateRole(string role) => EnumNames.TryParseRole(role, out _)
         ? null
         : $"'{Clip.To(role, Names.MaxName)}' is no role; it is auto, voter, observer or witness";
 
-    internal static string? CertificateProblem(CertificateRecord? certificate) =>
+    internal static string? ValidateCertificate(CertificateRecord? certificate) =>
         certificate is not null && Names.IsHex(certificate.Serial, 1, MaxSerial) && certificate.KeyHash.Length == HashBytes
         && certificate.Der.Length is > 0 and <= Limits.BlobBytes && certificate.NotAfterMs is >= 0 and <= Limits.MaxTimeMs
             ? null
             : $"the command holds no valid certificate: a serial of 1 to {MaxSerial} hexadecimal digits, a key hash of {HashBytes} bytes, at most {Limits.BlobBytes} bytes of DER and an end of validity are needed";
 
-    internal static string? SealingKeyProblem(ByteString key) => key.Length <= Limits.BlobBytes
+    internal static string? ValidateSealingKey(ByteString key) => key.Length <= Limits.BlobBytes
         ? null
         : $"the sealing key has {key.Length} bytes, at most {Limits.BlobBytes} are allowed";
 
@@ -107,7 +107,7 @@ public static class NodeRecords
         Address = record.Address,
         Member = MemberOf(record.Member),
         State = state,
-        Role = Words.TryParseRole(record.Role, out var role) ? role : NodeRole.Auto,
+        Role = EnumNames.TryParseRole(record.Role, out var role) ? role : NodeRole.Auto,
         Datacenter = record.Datacenter,
         Group = record.Group,
         Tags = TagSet.Empty,
@@ -120,7 +120,7 @@ public static class NodeRecords
         Changed = index,
     };
 
-    private static CertificateRecord Of(Certificate certificate) => new()
+    private static CertificateRecord ToProto(Certificate certificate) => new()
     {
         Serial = certificate.Serial,
         KeyHash = certificate.KeyHash,

@@ -15,9 +15,9 @@ namespace Pryvd.Commands;
 internal static class OldDisks
 {
     /// <summary>The homes of a node are older than their standbys, but its log gives no reason for a new member.</summary>
-    public static CommandReply Apply(Draft draft, RecordOldDisk command)
+    public static CommandReply Apply(StateTransaction transaction, RecordOldDisk command)
     {
-        if (draft.FindLiving(command.NodeId, out var node) is { } refusal)
+        if (transaction.FindActive(command.NodeId, out var node) is { } refusal)
         {
             return refusal;
         }
@@ -27,30 +27,30 @@ internal static class OldDisks
             return Reply.Invalid($"the time of the older disk of node {node.Name} is missing");
         }
 
-        var next = node with { OldDisk = new OldDisk(command.DiskMs, draft.TimeMs, draft.Index) };
-        DecideCommand.Unsync(draft, draft.State.Running.Assignments.On(node.Id));
-        Settle(draft, next, command.Standbys);
-        return Reply.Ok(draft.Change(node, next, "node.old_disk"));
+        var next = node with { OldDisk = new OldDisk(command.DiskMs, transaction.TimeMs, transaction.Index) };
+        DecideCommand.MarkOutOfSync(transaction, transaction.State.Running.Assignments.On(node.Id));
+        MarkOutdatedHomes(transaction, next, command.Standbys);
+        return Reply.Ok(transaction.Change(node, next, "node.old_disk"));
     }
 
     /// <param name="node">The node, with the disk that it rejoined with.</param>
     /// <param name="standbys">Snapshot times of the standbys of its instances, as far as the leader knows.</param>
-    public static void Settle(Draft draft, Node node, MapField<string, long> standbys)
+    public static void MarkOutdatedHomes(StateTransaction transaction, Node node, MapField<string, long> standbys)
     {
-        var state = draft.State;
-        foreach (var held in state.Running.Assignments.On(node.Id).Where(held => held is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower } && HasNewer(state, held, node.OldDisk!, standbys)).ToList())
+        var state = transaction.State;
+        foreach (var assignment in state.Running.Assignments.On(node.Id).Where(assignment => assignment is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower } && HasNewer(state, assignment, node.OldDisk!, standbys)).ToList())
         {
             // The last reported status described the newer data.
-            draft.RemoveStatus(held.Instance);
-            draft.Change(held, held with { Generation = draft.Index.Value, ArrivalGeneration = 0, HomeFrom = draft.Index.Value, Reason = $"node {node.Name} came back with an older disk" }, "instance.outdated");
+            transaction.RemoveStatus(assignment.Instance);
+            transaction.Change(assignment, assignment with { Generation = transaction.Index.Value, ArrivalGeneration = 0, HomeFrom = transaction.Index.Value, Reason = $"node {node.Name} came back with an older disk" }, "instance.outdated");
         }
 
-        foreach (var left in state.Running.LeftHomes.Values.Where(left => left.Node == node.Id && CopyPolicy.IsOutdated(state, left, node.OldDisk!)).ToList())
+        foreach (var orphaned in state.Running.OrphanedHomes.Values.Where(orphaned => orphaned.Node == node.Id && CopyPolicy.IsOutdated(state, orphaned, node.OldDisk!)).ToList())
         {
-            draft.Put(Tables.LeftHomes, left with { From = draft.Index.Value });
+            transaction.Put(Tables.OrphanedHomes, orphaned with { From = transaction.Index.Value });
         }
     }
 
-    private static bool HasNewer(ClusterState state, Assignment held, OldDisk disk, MapField<string, long> standbys) =>
-        CopyPolicy.IsOutdated(state, held, disk, standbys.TryGetValue($"{held.Instance}", out var momentMs) ? momentMs : null);
+    private static bool HasNewer(ClusterState state, Assignment assignment, OldDisk disk, MapField<string, long> standbys) =>
+        CopyPolicy.IsOutdated(state, assignment, disk, standbys.TryGetValue($"{assignment.Instance}", out var snapshotTimeMs) ? snapshotTimeMs : null);
 }

@@ -9,19 +9,19 @@ namespace Pryvd.Commands;
 /// </summary>
 internal static class OperateCommand
 {
-    public static CommandReply Apply(Draft draft, OperateNode command)
+    public static CommandReply Apply(StateTransaction transaction, OperateNode command)
     {
-        if (draft.FindLiving(command.Node, out var node) is { } refusal)
+        if (transaction.FindActive(command.Node, out var node) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         return command.Action switch
         {
-            NodeActions.Cordon => Put(draft, node, node with { Cordoned = true }),
-            NodeActions.Drain => Aim(draft, node, NodeState.Draining),
-            NodeActions.Maintenance => Aim(draft, node, NodeState.Maintenance),
-            NodeActions.Restore => Restore(draft, node),
+            NodeActions.Cordon => Put(transaction, node, node with { Cordoned = true }),
+            NodeActions.Drain => SetTargetState(transaction, node, NodeState.Draining),
+            NodeActions.Maintenance => SetTargetState(transaction, node, NodeState.Maintenance),
+            NodeActions.Restore => Restore(transaction, node),
             _ => Reply.Invalid($"'{Clip.To(command.Action, 32)}' is nothing that can be done with a node; it is {string.Join(", ", NodeActions.All)}"),
         };
     }
@@ -29,33 +29,33 @@ internal static class OperateCommand
     /// <summary>
     /// Ends maintenance, draining and cordons: the node accepts new instances again, and failure detection applies to it again.
     /// </summary>
-    private static CommandReply Restore(Draft draft, Node node)
+    private static CommandReply Restore(StateTransaction transaction, Node node)
     {
-        var open = node with { Cordoned = false };
-        return (node.IsSilent ? node.Before : node.State) switch
+        var uncordoned = node with { Cordoned = false };
+        return (node.IsUnresponsive ? node.PreviousState : node.State) switch
         {
-            NodeState.Draining or NodeState.Maintenance => Aim(draft, open, NodeState.Ready, node),
-            NodeState.Decommissioning => Refusal(node, NodeState.Ready),
-            _ => Put(draft, node, open),
+            NodeState.Draining or NodeState.Maintenance => SetTargetState(transaction, uncordoned, NodeState.Ready, node),
+            NodeState.Decommissioning => InvalidTransition(node, NodeState.Ready),
+            _ => Put(transaction, node, uncordoned),
         };
     }
 
-    private static CommandReply Aim(Draft draft, Node node, NodeState to, Node? before = null)
+    private static CommandReply SetTargetState(StateTransaction transaction, Node node, NodeState to, Node? before = null)
     {
-        if (node.IsSilent)
+        if (node.IsUnresponsive)
         {
-            return node.Before == NodeState.Decommissioning ? Refusal(node, to) : Put(draft, before ?? node, node with { Before = to });
+            return node.PreviousState == NodeState.Decommissioning ? InvalidTransition(node, to) : Put(transaction, before ?? node, node with { PreviousState = to });
         }
 
-        return node.State != to && !NodeLifecycle.Allows(node.State, to) ? Refusal(node, to) : Put(draft, before ?? node, node.State == to ? node : node.To(to));
+        return node.State != to && !NodeLifecycle.Allows(node.State, to) ? InvalidTransition(node, to) : Put(transaction, before ?? node, node.State == to ? node : node.WithState(to));
     }
 
-    private static CommandReply Put(Draft draft, Node before, Node node) =>
-        node == before ? Reply.Ok(before) : Reply.Ok(draft.Change(before, node, node.State == before.State ? "node.changed" : "node.state"));
+    private static CommandReply Put(StateTransaction transaction, Node before, Node node) =>
+        node == before ? Reply.Ok(before) : Reply.Ok(transaction.Change(before, node, node.State == before.State ? "node.changed" : "node.state"));
 
-    private static CommandReply Refusal(Node node, NodeState to)
+    private static CommandReply InvalidTransition(Node node, NodeState to)
     {
-        var now = node.Before is { } before ? $"{node.State.Word()}, and was {before.Word()} before" : node.State.Word();
+        var now = node.PreviousState is { } before ? $"{node.State.Word()}, and was {before.Word()} before" : node.State.Word();
         return Reply.Conflict($"node {node.Name} is {now}, so it cannot become {to.Word()}; nothing was changed. 'pryvd node show {node.Name}' says how it came to that");
     }
 }

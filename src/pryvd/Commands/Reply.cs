@@ -9,7 +9,7 @@ internal static class Reply
 
     public static CommandReply Ok(IEnumerable<long> versions) => new() { Code = ReplyCodes.Ok, Versions = { versions } };
 
-    public static CommandReply Ok(Model.Node node) => new() { Code = ReplyCodes.Ok, Node = NodeRecords.Of(node) };
+    public static CommandReply Ok(Model.Node node) => new() { Code = ReplyCodes.Ok, Node = NodeRecords.ToProto(node) };
 
     /// <summary>The state does not match what the command expects.</summary>
     public static CommandReply Conflict(string message) => new() { Code = ReplyCodes.Conflict, Message = message };

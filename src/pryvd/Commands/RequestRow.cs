@@ -13,9 +13,9 @@ namespace Pryvd.Commands;
 /// </summary>
 public static class RequestRow
 {
-    public static string Key(RequestId id) => Key(id, stackalloc char[RowKey.Room]).ToString();
+    public static string Key(RequestId id) => Key(id, stackalloc char[RowKey.BufferLength]).ToString();
 
-    public static ReadOnlySpan<char> Key(RequestId id, Span<char> room) => RowKey.Write(room, $"{id.MadeAt.Value:D19}:{id.Digits}");
+    public static ReadOnlySpan<char> Key(RequestId id, Span<char> buffer) => RowKey.Write(buffer, $"{id.CreatedAt.Value:D19}:{id.Digits}");
 
     public static RequestId IdOf(string key)
     {

@@ -14,16 +14,16 @@ public static class Roles
     /// </summary>
     /// <param name="node">The node that the copy is or will be on.</param>
     /// <param name="old">The previous assignment, or null for a new copy.</param>
-    public static InstanceRole Of(ComponentTables running, ComponentSpec spec, InstanceId instance, NodeId node, Assignment? old) => old switch
+    public static InstanceRole For(ComponentTables running, ComponentSpec spec, InstanceId instance, NodeId node, Assignment? old) => old switch
     {
         { Role: InstanceRole.Follower } => InstanceRole.Follower,
         _ when !spec.IsReplicated => InstanceRole.Alone,
         not null => InstanceRole.Primary,
-        _ when LeftByPrimary(running, instance) is { } left => left.Instance == instance && left.Node == node ? InstanceRole.Primary : InstanceRole.Follower,
+        _ when FindOrphanedPrimaryHome(running, instance) is { } orphaned => orphaned.Instance == instance && orphaned.Node == node ? InstanceRole.Primary : InstanceRole.Follower,
         _ => running.Assignments.CopiesOf(instance).Any() ? InstanceRole.Follower : InstanceRole.Primary,
     };
 
     /// <summary>After an instance was removed, only the home of its last primary is certain to have all data.</summary>
-    private static LeftHome? LeftByPrimary(ComponentTables running, InstanceId instance) =>
-        Enumerable.Range(0, ComponentSpec.MaxReplicas).Select(copy => running.LeftHomes.GetValueOrDefault(instance with { Copy = copy })).FirstOrDefault(left => left is { WasPrimary: true });
+    private static OrphanedHome? FindOrphanedPrimaryHome(ComponentTables running, InstanceId instance) =>
+        Enumerable.Range(0, ComponentSpec.MaxReplicas).Select(copy => running.OrphanedHomes.GetValueOrDefault(instance with { Copy = copy })).FirstOrDefault(orphaned => orphaned is { WasPrimary: true });
 }

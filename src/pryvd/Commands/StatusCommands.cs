@@ -13,7 +13,7 @@ internal static class StatusCommands
     /// A node may report only on its current assignments. A status for another generation or another node's instance is rejected
     /// by its position in the command.
     /// </summary>
-    public static CommandReply Apply(Draft draft, RecordStatuses command)
+    public static CommandReply Apply(StateTransaction transaction, RecordStatuses command)
     {
         var count = command.Nodes.Sum(node => (long)node.Statuses.Count);
         if (count is 0 or > Limits.StatusesInCommand)
@@ -23,11 +23,11 @@ internal static class StatusCommands
 
         var reply = Reply.Ok();
         var position = 0;
-        foreach (var (node, record) in command.Nodes.SelectMany(said => said.Statuses.Select(record => (new NodeId(said.NodeId), record))))
+        foreach (var (node, record) in command.Nodes.SelectMany(report => report.Statuses.Select(record => (new NodeId(report.NodeId), record))))
         {
-            if (Record(draft, node, record) is { } refusal)
+            if (Record(transaction, node, record) is { } rejection)
             {
-                reply.Refused.Add(new Refusal { Position = position, Reason = refusal });
+                reply.Refused.Add(new Refusal { Position = position, Reason = rejection });
             }
 
             position++;
@@ -36,11 +36,11 @@ internal static class StatusCommands
         return reply;
     }
 
-    public static CommandReply Apply(Draft draft, SetGrace command)
+    public static CommandReply Apply(StateTransaction transaction, SetGrace command)
     {
-        if (draft.FindLiving(command.NodeId, out var node) is { } refusal)
+        if (transaction.FindActive(command.NodeId, out var node) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         if (command.GraceMs is < 0 or > Limits.MaxGraceMs)
@@ -48,7 +48,7 @@ internal static class StatusCommands
             return Reply.Invalid($"a grace of {command.GraceMs} ms is not possible; it is from 0 to {Limits.MaxGraceMs} ms");
         }
 
-        var before = draft.State.Running.Graces.GetValueOrDefault(node.Id);
+        var before = transaction.State.Running.Graces.GetValueOrDefault(node.Id);
         if (before == command.GraceMs)
         {
             return Reply.Ok();
@@ -56,43 +56,43 @@ internal static class StatusCommands
 
         if (command.GraceMs == 0)
         {
-            draft.RemoveGrace(node.Id);
+            transaction.RemoveGrace(node.Id);
         }
         else
         {
-            draft.Put(Tables.Graces, KeyValuePair.Create(node.Id, command.GraceMs));
+            transaction.Put(Tables.Graces, KeyValuePair.Create(node.Id, command.GraceMs));
         }
 
-        draft.Emit("node.grace", NodeDrafts.Subject(node.Name), Text(before), Text(command.GraceMs));
+        transaction.Emit("node.grace", NodeTransactionExtensions.Subject(node.Name), Text(before), Text(command.GraceMs));
         return Reply.Ok();
     }
 
-    private static string? Record(Draft draft, NodeId node, StatusRecord record)
+    private static string? Record(StateTransaction transaction, NodeId node, StatusRecord record)
     {
-        var instance = InstanceId.Of(record.Component, record.Ordinal);
-        if (draft.State.Running.Assignments.Find(instance) is not { } assignment || assignment.Node != node || assignment.Generation != record.Generation)
+        var instance = InstanceId.FromNumber(record.Component, record.Ordinal);
+        if (transaction.State.Running.Assignments.Find(instance) is not { } assignment || assignment.Node != node || assignment.Generation != record.Generation)
         {
             return $"{Clip.To(record.Component, Names.MaxName)}/{instance.Suffix} is not held by that node in generation {record.Generation}";
         }
 
-        if (!ComponentWords.TryParse<InstanceState>(record.State, out var state))
+        if (!ComponentEnumNames.TryParse<InstanceState>(record.State, out var state))
         {
-            return $"'{Clip.To(record.State, 32)}' is no state of an instance; it is {string.Join(", ", ComponentWords.All<InstanceState>())}";
+            return $"'{Clip.To(record.State, 32)}' is no state of an instance; it is {string.Join(", ", ComponentEnumNames.All<InstanceState>())}";
         }
 
         if (record.HomeMade && !assignment.HomeMade)
         {
-            draft.Change(assignment, assignment with { HomeMade = true }, "instance.home_made");
+            transaction.Change(assignment, assignment with { HomeMade = true }, "instance.home_made");
         }
 
         if (assignment.HomeFrom > 0 && state == InstanceState.Healthy)
         {
             // The instance is healthy again, so it has been decided which data it continues with.
-            draft.Put(draft.State.Running.Assignments.Find(instance)! with { HomeFrom = 0 });
+            transaction.Put(transaction.State.Running.Assignments.Find(instance)! with { HomeFrom = 0 });
         }
 
-        Put(draft, assignment, record, state);
-        NoteRelease(draft, instance);
+        Put(transaction, assignment, record, state);
+        RecordRelease(transaction, instance);
         return null;
     }
 
@@ -100,23 +100,23 @@ internal static class StatusCommands
     /// Once an instance is healthy in a version, its release hook has run. Other instances need not run the hook, nor does this
     /// one after a restart.
     /// </summary>
-    private static void NoteRelease(Draft draft, InstanceId instance)
+    private static void RecordRelease(StateTransaction transaction, InstanceId instance)
     {
-        if (draft.State.Running.Assignments.Find(instance) is { Release: > 0 } held && draft.State.Running.IsWell(held))
+        if (transaction.State.Running.Assignments.Find(instance) is { Release: > 0 } assignment && transaction.State.Running.IsHealthyAndCurrent(assignment))
         {
-            draft.Change(held, held with { Release = 0 }, "instance.released");
+            transaction.Change(assignment, assignment with { Release = 0 }, "instance.released");
 
             // A version that was rolled back to in the meantime needs no hook, and must not appear to need one.
-            if (draft.State.Running.Components[instance.Component] is { IsToRelease: true } component)
+            if (transaction.State.Running.Components[instance.Component] is { IsReleasePending: true } component)
             {
-                draft.Put(component with { Released = held.RunVersion, Changed = draft.Index });
+                transaction.Put(component with { Released = assignment.RunVersion, Changed = transaction.Index });
             }
         }
     }
 
-    private static void Put(Draft draft, Assignment assignment, StatusRecord record, InstanceState state)
+    private static void Put(StateTransaction transaction, Assignment assignment, StatusRecord record, InstanceState state)
     {
-        var old = draft.State.Running.StatusOf(assignment);
+        var old = transaction.State.Running.StatusOf(assignment);
         var status = new InstanceStatus(
             assignment.Instance,
             assignment.Node,
@@ -125,23 +125,23 @@ internal static class StatusCommands
             record.Restart,
             state,
             Clip.To(record.Detail, Limits.ReasonCharacters),
-            old is not null && IsOfOneRun(draft, old, record, state) ? old.SinceMs : draft.TimeMs,
-            draft.Index)
+            old is not null && IsSameRun(transaction, old, record, state) ? old.SinceMs : transaction.TimeMs,
+            transaction.Index)
         {
-            ReportedNote = ComponentWords.TryParse<StatusNote>(record.Note, out var note) ? note : StatusNote.None,
+            ReportedNote = ComponentEnumNames.TryParse<StatusReason>(record.Note, out var note) ? note : StatusReason.None,
         };
         if (old is not null && status with { Changed = old.Changed } == old)
         {
             return;
         }
 
-        draft.Put(Tables.InstanceStatuses, status);
-        draft.Emit("instance.status", InstanceDrafts.Subject(status.Instance), old is null ? "" : InstanceStatusRow.Show(old), InstanceStatusRow.Show(status));
+        transaction.Put(Tables.InstanceStatuses, status);
+        transaction.Emit("instance.status", InstanceTransactionExtensions.Subject(status.Instance), old is null ? "" : InstanceStatusRow.Show(old), InstanceStatusRow.Show(status));
     }
 
     /// <summary>A new version or restart resets the status timestamp, even if no other state was reported in between.</summary>
-    private static bool IsOfOneRun(Draft draft, InstanceStatus old, StatusRecord record, InstanceState state) => old.State == state
-        && (draft.State.Cluster!.ClusterVersion < CommandVersions.Second || (old.SpecVersion, old.Restart) == (record.SpecVersion, record.Restart));
+    private static bool IsSameRun(StateTransaction transaction, InstanceStatus old, StatusRecord record, InstanceState state) => old.State == state
+        && (transaction.State.Cluster!.ClusterVersion < CommandVersions.Second || (old.SpecVersion, old.Restart) == (record.SpecVersion, record.Restart));
 
     private static string Text(long value) => value == 0 ? "" : value.ToString(CultureInfo.InvariantCulture);
 }

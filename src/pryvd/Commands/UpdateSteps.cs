@@ -10,9 +10,9 @@ namespace Pryvd.Commands;
 internal static class UpdateSteps
 {
     /// <summary>Applies the step and returns null, or returns the reason for rejecting it.</summary>
-    public static string? Apply(Draft draft, UpdateStep step)
+    public static string? Apply(StateTransaction transaction, UpdateStep step)
     {
-        var component = draft.State.Running.Components.GetValueOrDefault(step.Component);
+        var component = transaction.State.Running.Components.GetValueOrDefault(step.Component);
         if (component is null || component.Deleting || component.Version != step.ComponentVersion)
         {
             return $"component {Clip.To(step.Component, Names.MaxName)} has version {component?.Version ?? 0} or is being deleted, decided was from {step.ComponentVersion}";
@@ -21,19 +21,19 @@ internal static class UpdateSteps
         var reason = Clip.To(step.Reason, Limits.ReasonCharacters);
         return step.Action switch
         {
-            "promote" => Promote(draft, component, reason),
-            "finish" => Finish(draft, component, reason),
-            "roll_back" => RollBack(draft, component, step.ToVersion, reason),
+            "promote" => Promote(transaction, component, reason),
+            "finish" => Finish(transaction, component, reason),
+            "roll_back" => RollBack(transaction, component, step.ToVersion, reason),
             _ => $"'{Clip.To(step.Action, 32)}' is no step of an update; it is promote, finish or roll_back",
         };
     }
 
     /// <summary>Applies an operator's pause, resume or promote request. Returns null on success.</summary>
-    public static CommandReply? Apply(Draft draft, Component component, ChangeComponent command)
+    public static CommandReply? Apply(StateTransaction transaction, Component component, ChangeComponent command)
     {
         if (command.HasPaused && command.Paused != component.Update.IsPaused)
         {
-            component = Change(draft, component, component.Update with { IsPaused = command.Paused }, command.Paused ? "component.paused" : "component.resumed", draft.Cause);
+            component = Change(transaction, component, component.Update with { IsPaused = command.Paused }, command.Paused ? "component.paused" : "component.resumed", transaction.Cause);
         }
 
         if (!command.Promote)
@@ -46,64 +46,64 @@ internal static class UpdateSteps
             return Reply.Conflict($"no update of {component.Name} waits for anything that a person could spare it; 'pryvd component show {component.Name}' shows how it is");
         }
 
-        ForgetVerification(draft, component);
-        Change(draft, component, component.Update with { Stage = UpdateStage.Promoted }, "component.promoted", draft.Cause);
+        ClearVerification(transaction, component);
+        Change(transaction, component, component.Update with { Stage = UpdateStage.Promoted }, "component.promoted", transaction.Cause);
         return null;
     }
 
-    private static string? Promote(Draft draft, Component component, string reason)
+    private static string? Promote(StateTransaction transaction, Component component, string reason)
     {
         if (component.Update.Stage != UpdateStage.Canary)
         {
             return $"no canary of {component.Name} is under way";
         }
 
-        ForgetVerification(draft, component);
-        Change(draft, component, component.Update with { Stage = UpdateStage.Rolling }, "component.promoted", reason);
+        ClearVerification(transaction, component);
+        Change(transaction, component, component.Update with { Stage = UpdateStage.Rolling }, "component.promoted", reason);
         return null;
     }
 
-    private static string? Finish(Draft draft, Component component, string reason)
+    private static string? Finish(StateTransaction transaction, Component component, string reason)
     {
         if (component.Update.Stage == UpdateStage.None)
         {
             return $"no update of {component.Name} is under way";
         }
 
-        draft.Settle(component, VersionFate.Ran, "");
-        Change(draft, component, component.Update with { Stage = UpdateStage.None }, "component.updated", reason);
+        transaction.SetOutcome(component, VersionOutcome.Ran, "");
+        Change(transaction, component, component.Update with { Stage = UpdateStage.None }, "component.updated", reason);
         return null;
     }
 
-    private static string? RollBack(Draft draft, Component component, long to, string reason)
+    private static string? RollBack(StateTransaction transaction, Component component, long to, string reason)
     {
-        if (!component.Update.IsTrial || draft.State.Running.Versions.Find(component.Name, to) is not { } former)
+        if (!component.Update.IsTrial || transaction.State.Running.Versions.Find(component.Name, to) is not { } previous)
         {
             return $"no update of {component.Name} is tried out, or version {to} is not kept";
         }
 
-        draft.Settle(component, VersionFate.Failed, reason);
-        if (DataRollbacks.AreRecorded(draft.State) && component.Spec.Updating.BringsDataBack
-            && DataRollbackDrafts.RequireReturn(draft, former, isAutomatic: true) is { } sinceMs)
+        transaction.SetOutcome(component, VersionOutcome.Failed, reason);
+        if (DataRollbacks.AreRecorded(transaction.State) && component.Spec.EffectiveUpdatePolicy.RollsBackData
+            && DataRollbackDrafts.RequireReturn(transaction, previous, isAutomatic: true) is { } sinceMs)
         {
             reason = $"{reason.TrimEnd('.')}. The data is rolled back: writes to the new version since {ClusterTimeText.Format(sinceMs)} are set aside";
         }
 
-        var back = ComponentCommands.PutNew(draft, component, former.Spec, former.SpecJson, isReturn: true);
+        var restored = ComponentCommands.PutNew(transaction, component, previous.Spec, previous.SpecJson, isRollback: true);
 
         // A rolled-back version is never on trial, even if it runs the same as the failed one. Otherwise two versions could roll
         // back to each other forever.
-        var stage = back.Update.IsTrial && draft.State.Cluster!.ClusterVersion >= CommandVersions.Fourth ? UpdateStage.Returning : back.Update.Stage;
-        Change(draft, back, back.Update with { Stage = stage, Failed = component.Version, Reason = reason }, "component.rolled_back", $"version {component.Version} failed: {reason}");
+        var stage = restored.Update.IsTrial && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth ? UpdateStage.Returning : restored.Update.Stage;
+        Change(transaction, restored, restored.Update with { Stage = stage, Failed = component.Version, Reason = reason }, "component.rolled_back", $"version {component.Version} failed: {reason}");
         return null;
     }
 
     /// <summary>A canary that restarts later is treated like any other instance.</summary>
-    private static void ForgetVerification(Draft draft, Component component)
+    private static void ClearVerification(StateTransaction transaction, Component component)
     {
-        foreach (var held in draft.State.Running.Assignments.Of(component.Name).Where(held => held.Verify != 0).ToList())
+        foreach (var assignment in transaction.State.Running.Assignments.ForComponent(component.Name).Where(assignment => assignment.Verify != 0).ToList())
         {
-            draft.Put(held with { Verify = 0, Changed = draft.Index });
+            transaction.Put(assignment with { Verify = 0, Changed = transaction.Index });
         }
     }
 
@@ -111,11 +111,11 @@ internal static class UpdateSteps
     /// The event has the reason as its cause and shows only the update state, because the spec is already in the event that
     /// created the version.
     /// </summary>
-    private static Component Change(Draft draft, Component component, UpdateState update, string kind, string why)
+    private static Component Change(StateTransaction transaction, Component component, UpdateState update, string kind, string why)
     {
-        var next = component with { Update = update, Changed = draft.Index };
-        draft.Put(next);
-        draft.Emit(kind, ComponentCommands.Subject(next.Name), ComponentRow.ShowUpdate(component), ComponentRow.ShowUpdate(next), why);
+        var next = component with { Update = update, Changed = transaction.Index };
+        transaction.Put(next);
+        transaction.Emit(kind, ComponentCommands.Subject(next.Name), ComponentRow.ShowUpdate(component), ComponentRow.ShowUpdate(next), why);
         return next;
     }
 }

@@ -13,17 +13,17 @@ internal static class UserCommands
     /// <summary>
     /// The reply lists the ordinal of each user's home. For a user that already existed, it lists -1 minus the ordinal.
     /// </summary>
-    public static CommandReply Apply(Draft draft, IRecords records, AddUsers command)
+    public static CommandReply Apply(StateTransaction transaction, IRecords records, AddUsers command)
     {
-        if (Problem(draft, command) is { } refusal)
+        if (Validate(transaction, command) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
-        var takers = new PriorityQueue<int, (long Users, int Ordinal)>(command.Takers.Select(ordinal => (ordinal, (CountOf(draft, command.Component, ordinal), ordinal))));
-        var leaving = draft.State.Jobs.Values.Where(job => job.IsOpen).SelectMany(job => job.Subjects, (job, subject) => (job.Id, subject)).ToLookup(item => item.subject, item => item.Id, StringComparer.Ordinal);
+        var candidates = new PriorityQueue<int, (long Users, int Ordinal)>(command.Takers.Select(ordinal => (ordinal, (CountOf(transaction, command.Component, ordinal), ordinal))));
+        var leaving = transaction.State.Jobs.Values.Where(job => job.IsOpen).SelectMany(job => job.Subjects, (job, subject) => (job.Id, subject)).ToLookup(item => item.subject, item => item.Id, StringComparer.Ordinal);
         var added = new Dictionary<string, User>(StringComparer.Ordinal);
-        var (homes, given) = (new List<long>(command.Users.Count), draft.GivenHere);
+        var (homes, createdAt) = (new List<long>(command.Users.Count), transaction.CreationPosition);
         foreach (var record in command.Users)
         {
             var key = record.Key.Length > 0 ? record.Key : record.Name;
@@ -38,34 +38,34 @@ internal static class UserCommands
                 continue;
             }
 
-            bool IsLeft(int home) => leaving.Count > 0 && leaving.Contains(UserEvent.CopyOf(new InstanceId(command.Component, home), key));
-            if (!record.HasHome && takers.Count == 0)
+            bool IsBeingDeletedFrom(int home) => leaving.Count > 0 && leaving.Contains(UserEvent.CopyOf(new InstanceId(command.Component, home), key));
+            if (!record.HasHome && candidates.Count == 0)
             {
                 return Reply.Conflict($"no instance of {command.Component} takes new users now: none is healthy on a node that takes something new. 'pryvd component show {command.Component}' shows them; --to names one all the same");
             }
 
-            var user = new User(command.Component, key, record.Name, record.HasHome ? record.Home : Least(takers, home => !IsLeft(home)), draft.Index) { GivenAt = given };
-            if (IsLeft(user.Home))
+            var user = new User(command.Component, key, record.Name, record.HasHome ? record.Home : PickLeastLoaded(candidates, home => !IsBeingDeletedFrom(home)), transaction.Index) { StoredCreatedAt = createdAt };
+            if (IsBeingDeletedFrom(user.Home))
             {
                 return Reply.Conflict($"job {leaving[UserEvent.CopyOf(user.Instance, key)].First()} deletes what {user.Instance} still has of {user.Name} from before; nothing was added. Try again in a moment");
             }
 
-            draft.Put(user, isNew: true);
+            transaction.Put(user, isNew: true);
             added.Add(key, user);
             homes.Add(user.Home);
         }
 
-        Told(draft, "user.added", command.Component, [.. added.Values], isThere: true);
-        return added.Values.Select(user => user.Instance).Distinct().FirstOrDefault(home => draft.State.UserCounts[home] > Limits.Users) is { Component: not null } full
+        CountAndEmit(transaction, "user.added", command.Component, [.. added.Values], isAdded: true);
+        return added.Values.Select(user => user.Instance).Distinct().FirstOrDefault(home => transaction.State.UserCounts[home] > Limits.Users) is { Component: not null } full
             ? Reply.Conflict($"{full} has {Limits.Users} users, the most that one instance may have; nothing was added. Give the component more instances with 'pryvd component scale'")
             : Reply.Ok(homes);
     }
 
-    public static CommandReply Apply(Draft draft, IRecords records, RemoveUsers command)
+    public static CommandReply Apply(StateTransaction transaction, IRecords records, RemoveUsers command)
     {
         if (command.Former.Count is > 0 and <= Limits.WritesInCommand)
         {
-            draft.ForgetFormer(command.Former, command.FormerBeforeMs);
+            transaction.PruneTombstones(command.Former, command.FormerBeforeMs);
             return Reply.Ok();
         }
 
@@ -82,35 +82,35 @@ internal static class UserCommands
                 return Reply.NotFound($"no user '{Clip.To(key, Names.MaxName)}' is known in {Clip.To(command.Component, Names.MaxName)}; nothing was removed");
             }
 
-            if (JobOf(draft.State, user) is { } job)
+            if (JobOf(transaction.State, user) is { } job)
             {
                 return Reply.Conflict($"job {job} works on {user.Name}; nothing was removed. 'pryvd job watch {job}' follows it, 'pryvd job cancel {job}' ends it");
             }
 
-            draft.Remove(user);
-            draft.Leave(user.Instance, user);
-            UserReplicaCommand.End(draft, user);
+            transaction.Remove(user);
+            transaction.AddTombstone(user.Instance, user);
+            UserReplicaCommand.RemoveReplicas(transaction, user);
             removed.Add(user);
         }
 
-        Told(draft, "user.removed", command.Component, removed, isThere: false);
+        CountAndEmit(transaction, "user.removed", command.Component, removed, isAdded: false);
         return Reply.Ok();
     }
 
     /// <summary>Changes a user's home, for a job that has copied the data there (invariant 11).</summary>
     /// <returns>The reason for rejecting the change, or null on success.</returns>
-    public static string? Move(Draft draft, IRecords records, UserChange change)
+    public static string? Move(StateTransaction transaction, IRecords records, UserChange change)
     {
         var (from, to) = (new InstanceId(change.Component, change.From), new InstanceId(change.Component, change.To));
         if (change.Ends)
         {
-            End(draft, records, change, from);
+            RemoveForJob(transaction, records, change, from);
             return null;
         }
 
         if (change.Name.Length > 0)
         {
-            return Return(draft, records, change);
+            return AddBack(transaction, records, change);
         }
 
         if (records.FindUser(change.Component, change.Key) is not { } user || user.Instance != from)
@@ -118,112 +118,112 @@ internal static class UserCommands
             return $"the user does not live in {from} any more";
         }
 
-        if (!IsStill(draft, from, change.FromGeneration) || !IsStill(draft, to, change.ToGeneration))
+        if (!IsServingInGeneration(transaction, from, change.FromGeneration) || !IsServingInGeneration(transaction, to, change.ToGeneration))
         {
             return $"{from} or {to} was stopped or moved meanwhile";
         }
 
-        draft.Put(user with { Home = change.To, Changed = draft.Index, GivenAt = draft.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? user.Given : null }, isNew: false);
-        draft.Leave(from, user);
-        UserReplicaCommand.End(draft, user, onlyAt: change.To);
-        draft.CountUsers(from, -1);
-        draft.CountUsers(to, 1);
-        draft.Emit("user.moved", UserEvent.SubjectOf(user.Component, user.Key), UserEvent.Write(from, [user.Name]), UserEvent.Write(to, [user.Name]));
+        transaction.Put(user with { Home = change.To, Changed = transaction.Index, StoredCreatedAt = transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? user.CreatedAt : null }, isNew: false);
+        transaction.AddTombstone(from, user);
+        UserReplicaCommand.RemoveReplicas(transaction, user, onlyAt: change.To);
+        transaction.AdjustUserCount(from, -1);
+        transaction.AdjustUserCount(to, 1);
+        transaction.Emit("user.moved", UserEvent.SubjectOf(user.Component, user.Key), UserEvent.Write(from, [user.Name]), UserEvent.Write(to, [user.Name]));
         return null;
     }
 
-    private static void End(Draft draft, IRecords records, UserChange change, InstanceId from)
+    private static void RemoveForJob(StateTransaction transaction, IRecords records, UserChange change, InstanceId from)
     {
-        draft.Leave(from, new User(change.Component, change.Key, change.Name, change.From, draft.Index));
+        transaction.AddTombstone(from, new User(change.Component, change.Key, change.Name, change.From, transaction.Index));
         if (records.FindUser(change.Component, change.Key) is { } user && user.Instance == from)
         {
-            draft.Remove(user);
-            UserReplicaCommand.End(draft, user);
-            Told(draft, "user.removed", user.Component, [user], isThere: false);
+            transaction.Remove(user);
+            UserReplicaCommand.RemoveReplicas(transaction, user);
+            CountAndEmit(transaction, "user.removed", user.Component, [user], isAdded: false);
         }
     }
 
     /// <summary>Adds back a user that was removed, for a job that has restored the data.</summary>
-    private static string? Return(Draft draft, IRecords records, UserChange change)
+    private static string? AddBack(StateTransaction transaction, IRecords records, UserChange change)
     {
-        var user = new User(change.Component, change.Key, change.Name, change.To, draft.Index) { GivenAt = draft.GivenHere };
+        var user = new User(change.Component, change.Key, change.Name, change.To, transaction.Index) { StoredCreatedAt = transaction.CreationPosition };
         if (records.FindUser(user.Component, user.Key) is { } known)
         {
             return $"{known.Name} got a home in {known.Instance} meanwhile";
         }
 
-        if (!UserName.CanKeep(change.Key) || !UserName.CanKeep(change.Name) || !IsStill(draft, user.Instance, change.ToGeneration))
+        if (!UserName.IsStorable(change.Key) || !UserName.IsStorable(change.Name) || !IsServingInGeneration(transaction, user.Instance, change.ToGeneration))
         {
             return $"{user.Instance} was stopped or moved meanwhile";
         }
 
-        draft.Put(user, isNew: true);
-        Told(draft, "user.added", user.Component, [user], isThere: true);
+        transaction.Put(user, isNew: true);
+        CountAndEmit(transaction, "user.added", user.Component, [user], isAdded: true);
         return null;
     }
 
-    private static bool IsStill(Draft draft, InstanceId instance, long generation) =>
-        draft.State.Running.Assignments.ServingOf(instance) is { Wanted: true } held && held.Generation == generation;
+    private static bool IsServingInGeneration(StateTransaction transaction, InstanceId instance, long generation) =>
+        transaction.State.Running.Assignments.ServingOf(instance) is { Wanted: true } assignment && assignment.Generation == generation;
 
     private static long? JobOf(ClusterState state, User user) =>
         state.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Subjects.Contains(UserEvent.SubjectOf(user.Component, user.Key)))?.Id;
 
-    private static CommandReply? Problem(Draft draft, AddUsers command)
+    private static CommandReply? Validate(StateTransaction transaction, AddUsers command)
     {
         if (command.Users.Count is 0 or > Limits.WritesInCommand)
         {
             return Reply.Invalid($"a command adds from 1 to {Limits.WritesInCommand} users, not {command.Users.Count}");
         }
 
-        if (draft.State.Running.Components.GetValueOrDefault(command.Component) is not { } component)
+        if (transaction.State.Running.Components.GetValueOrDefault(command.Component) is not { } component)
         {
             return Reply.NotFound($"there is no component '{Clip.To(command.Component, Names.MaxName)}'; pryvd component list shows those that exist");
         }
 
-        if (command.Users.FirstOrDefault(user => !UserName.CanKeep(user.Name) || (user.Key.Length > 0 && !UserName.CanKeep(user.Key))) is { } bad)
+        if (command.Users.FirstOrDefault(user => !UserName.IsStorable(user.Name) || (user.Key.Length > 0 && !UserName.IsStorable(user.Key))) is { } bad)
         {
             return Reply.Invalid($"'{Clip.To(bad.Name, Names.MaxName)}' is no name of a user");
         }
 
-        return command.Users.Where(user => user.HasHome).Select(user => user.Home).Concat(command.Takers).Where(home => !Exists(draft, component, home)).Cast<int?>().FirstOrDefault() is { } missing
+        return command.Users.Where(user => user.HasHome).Select(user => user.Home).Concat(command.Takers).Where(home => !Exists(transaction, component, home)).Cast<int?>().FirstOrDefault() is { } missing
             ? Reply.NotFound($"there is no instance {component.Name}/{missing}; 'pryvd component show {component.Name}' shows those that there are")
             : null;
     }
 
-    private static bool Exists(Draft draft, Component component, int ordinal) =>
-        ordinal >= 0 && (ordinal < component.Spec.Count || draft.State.Running.Assignments.Find(new InstanceId(component.Name, ordinal)) is not null);
+    private static bool Exists(StateTransaction transaction, Component component, int ordinal) =>
+        ordinal >= 0 && (ordinal < component.Spec.Count || transaction.State.Running.Assignments.Find(new InstanceId(component.Name, ordinal)) is not null);
 
     /// <summary>Picks the instance with the fewest users, or the next one if that instance is not suitable.</summary>
-    private static int Least(PriorityQueue<int, (long Users, int Ordinal)> takers, Func<int, bool> suits)
+    private static int PickLeastLoaded(PriorityQueue<int, (long Users, int Ordinal)> candidates, Func<int, bool> isSuitable)
     {
-        takers.TryDequeue(out var ordinal, out var count);
-        if (!suits(ordinal) && takers.TryDequeue(out var next, out var more))
+        candidates.TryDequeue(out var ordinal, out var count);
+        if (!isSuitable(ordinal) && candidates.TryDequeue(out var next, out var more))
         {
-            takers.Enqueue(ordinal, count);
+            candidates.Enqueue(ordinal, count);
             (ordinal, count) = (next, more);
         }
 
-        takers.Enqueue(ordinal, (count.Users + 1, ordinal));
+        candidates.Enqueue(ordinal, (count.Users + 1, ordinal));
         return ordinal;
     }
 
-    private static long CountOf(Draft draft, string component, int ordinal) => draft.State.UserCounts.GetValueOrDefault(new InstanceId(component, ordinal));
+    private static long CountOf(StateTransaction transaction, string component, int ordinal) => transaction.State.UserCounts.GetValueOrDefault(new InstanceId(component, ordinal));
 
     /// <summary>
     /// Updates the user counts and emits events. Each event lists many users, because one event per user would push all other
     /// events out of the history.
     /// </summary>
-    private static void Told(Draft draft, string kind, string component, IReadOnlyList<User> users, bool isThere)
+    private static void CountAndEmit(StateTransaction transaction, string kind, string component, IReadOnlyList<User> users, bool isAdded)
     {
         foreach (var home in users.GroupBy(user => user.Home).OrderBy(home => home.Key))
         {
             var instance = new InstanceId(component, home.Key);
-            draft.CountUsers(instance, isThere ? home.Count() : -home.Count());
-            foreach (var some in UserEvent.Fitting([.. home.Select(user => user.Name)]))
+            transaction.AdjustUserCount(instance, isAdded ? home.Count() : -home.Count());
+            foreach (var batch in UserEvent.SplitIntoBatches([.. home.Select(user => user.Name)]))
             {
                 var subject = users.Count == 1 ? UserEvent.SubjectOf(component, users[0].Key) : $"user/{component}";
-                var value = UserEvent.Write(instance, some);
-                draft.Emit(kind, subject, isThere ? "" : value, isThere ? value : "");
+                var value = UserEvent.Write(instance, batch);
+                transaction.Emit(kind, subject, isAdded ? "" : value, isAdded ? value : "");
             }
         }
     }

@@ -8,9 +8,9 @@ namespace Pryvd.Commands;
 /// <summary>Records which instances keep a read-only copy of a user's data. Their nodes do the copying.</summary>
 internal static class UserReplicaCommand
 {
-    public static CommandReply Apply(Draft draft, IRecords records, ReplicateUser command)
+    public static CommandReply Apply(StateTransaction transaction, IRecords records, ReplicateUser command)
     {
-        var known = draft.State.UserReplicas.Find(command.Component, command.Key, command.To);
+        var known = transaction.State.UserReplicas.Find(command.Component, command.Key, command.To);
         if (command.Ends)
         {
             if (known is null)
@@ -18,7 +18,7 @@ internal static class UserReplicaCommand
                 return Reply.NotFound($"{Clip.To(command.Component, Names.MaxName)}/{command.To} keeps no copy of that user");
             }
 
-            End(draft, known);
+            RemoveReplica(transaction, known);
             return Reply.Ok();
         }
 
@@ -27,16 +27,16 @@ internal static class UserReplicaCommand
             return Reply.NotFound("there is no such user; nothing was changed");
         }
 
-        var replica = new UserReplica(user.Component, user.Key, user.Name, command.To, command.Part, draft.Index);
-        if (Problem(draft, user, replica) is { } refusal)
+        var replica = new UserReplica(user.Component, user.Key, user.Name, command.To, command.Part, transaction.Index);
+        if (Validate(transaction, user, replica) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         if (known is null || known.Part != replica.Part)
         {
-            draft.Put(Tables.UserReplicas, replica);
-            draft.Emit("user.replicated", UserEvent.SubjectOf(user.Component, user.Key), known is null ? "" : Show(known), Show(replica));
+            transaction.Put(Tables.UserReplicas, replica);
+            transaction.Emit("user.replicated", UserEvent.SubjectOf(user.Component, user.Key), known is null ? "" : Show(known), Show(replica));
         }
 
         return Reply.Ok();
@@ -45,24 +45,24 @@ internal static class UserReplicaCommand
     /// <summary>
     /// Removes the replicas of a removed user, or only the replica on the instance that becomes the user's home.
     /// </summary>
-    public static void End(Draft draft, User user, int? onlyAt = null)
+    public static void RemoveReplicas(StateTransaction transaction, User user, int? onlyAt = null)
     {
-        foreach (var replica in draft.State.UserReplicas.Of(user.Component, user.Key).Where(item => onlyAt is null || item.To == onlyAt))
+        foreach (var replica in transaction.State.UserReplicas.ForUser(user.Component, user.Key).Where(item => onlyAt is null || item.To == onlyAt))
         {
-            End(draft, replica);
+            RemoveReplica(transaction, replica);
         }
     }
 
-    private static void End(Draft draft, UserReplica replica)
+    private static void RemoveReplica(StateTransaction transaction, UserReplica replica)
     {
-        draft.Remove(Tables.UserReplicas, replica);
-        draft.Leave(replica.Instance, new User(replica.Component, replica.Key, replica.Name, replica.To, draft.Index), isThere: true);
-        draft.Emit("user.replica_ended", UserEvent.SubjectOf(replica.Component, replica.Key), Show(replica), "");
+        transaction.Remove(Tables.UserReplicas, replica);
+        transaction.AddTombstone(replica.Instance, new User(replica.Component, replica.Key, replica.Name, replica.To, transaction.Index), isDataPresent: true);
+        transaction.Emit("user.replica_ended", UserEvent.SubjectOf(replica.Component, replica.Key), Show(replica), "");
     }
 
     private static string Show(UserReplica replica) => UserEvent.Write(replica.Instance, [replica.Name]);
 
-    private static CommandReply? Problem(Draft draft, User user, UserReplica replica)
+    private static CommandReply? Validate(StateTransaction transaction, User user, UserReplica replica)
     {
         if (replica.To == user.Home)
         {
@@ -74,12 +74,12 @@ internal static class UserReplicaCommand
             return Reply.Invalid("a part has letters, digits and ._-");
         }
 
-        if (draft.State.Running.Assignments.ServingOf(replica.Instance) is null)
+        if (transaction.State.Running.Assignments.ServingOf(replica.Instance) is null)
         {
             return Reply.NotFound($"there is no instance {replica.Instance}; 'pryvd component show {replica.Component}' shows those that there are");
         }
 
-        if (draft.State.UserReplicas.Count >= Limits.UserReplicas)
+        if (transaction.State.UserReplicas.Count >= Limits.UserReplicas)
         {
             return Reply.Conflict($"there are {Limits.UserReplicas} copies of users, which is the most that may be; end some with 'pryvd user replicate USER --to INSTANCE --end'");
         }

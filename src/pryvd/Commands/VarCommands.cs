@@ -6,11 +6,11 @@ namespace Pryvd.Commands;
 /// <summary>Sets and deletes variables.</summary>
 internal static class VarCommands
 {
-    public static CommandReply Apply(Draft draft, SetVars command) => command.Writes.Count == 0
+    public static CommandReply Apply(StateTransaction transaction, SetVars command) => command.Writes.Count == 0
         ? Reply.Invalid("there is no variable to set; give at least one KEY=VALUE")
-        : VarWrites.Check(draft, command.Writes) ?? VarWrites.Make(draft, command.Writes);
+        : VarWrites.Check(transaction, command.Writes) ?? VarWrites.Apply(transaction, command.Writes);
 
-    public static CommandReply Apply(Draft draft, DeleteVars command)
+    public static CommandReply Apply(StateTransaction transaction, DeleteVars command)
     {
         if (command.Deletes.Count is 0 or > Limits.WritesInCommand)
         {
@@ -21,19 +21,19 @@ internal static class VarCommands
         var touchesSettings = false;
         foreach (var delete in command.Deletes)
         {
-            if (Delete(draft, delete, out var name, out var gone) is { } refusal)
+            if (Delete(transaction, delete, out var name, out var deletedVersion) is { } rejection)
             {
-                return refusal;
+                return rejection;
             }
 
-            versions.Add(gone);
+            versions.Add(deletedVersion);
             touchesSettings |= VarWrites.IsSetting(name);
         }
 
-        return VarWrites.CheckWhole(draft, touchesSettings) ?? Reply.Ok(versions);
+        return VarWrites.CheckResultingState(transaction, touchesSettings) ?? Reply.Ok(versions);
     }
 
-    private static CommandReply? Delete(Draft draft, VarDelete delete, out VarName name, out long version)
+    private static CommandReply? Delete(StateTransaction transaction, VarDelete delete, out VarName name, out long version)
     {
         version = 0;
         if (VarWrites.CheckName(delete.Scope, delete.Key, out name) is { } badName)
@@ -41,17 +41,17 @@ internal static class VarCommands
             return badName;
         }
 
-        if (delete.HasIfVersion && VarWrites.CheckVersion(draft, name, delete.IfVersion) is { } conflict)
+        if (delete.HasIfVersion && VarWrites.CheckVersion(transaction, name, delete.IfVersion) is { } conflict)
         {
             return conflict;
         }
 
-        if (draft.State.Vars.Find(name) is null)
+        if (transaction.State.Vars.Find(name) is null)
         {
             return Reply.NotFound($"there is no variable {name.Key} in scope {name.Scope}; pryvd var list shows those that exist");
         }
 
-        version = VarWrites.Delete(draft, name);
+        version = VarWrites.Delete(transaction, name);
         return null;
     }
 }

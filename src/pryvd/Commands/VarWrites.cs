@@ -10,7 +10,7 @@ namespace Pryvd.Commands;
 internal static class VarWrites
 {
     /// <summary>Returns a rejection, or null if all writes are valid.</summary>
-    public static CommandReply? Check(Draft draft, IReadOnlyList<VarWrite> writes)
+    public static CommandReply? Check(StateTransaction transaction, IReadOnlyList<VarWrite> writes)
     {
         if (writes.Count > Limits.WritesInCommand)
         {
@@ -25,12 +25,12 @@ internal static class VarWrites
                 return badName;
             }
 
-            if (CheckValue(name, write, draft.State.Cluster?.ClusterVersion ?? CommandVersions.First) is { } badValue)
+            if (CheckValue(name, write, transaction.State.Cluster?.ClusterVersion ?? CommandVersions.First) is { } badValue)
             {
                 return badValue;
             }
 
-            if (write.HasIfVersion && CheckVersion(draft, name, write.IfVersion) is { } conflict)
+            if (write.HasIfVersion && CheckVersion(transaction, name, write.IfVersion) is { } conflict)
             {
                 return conflict;
             }
@@ -42,7 +42,7 @@ internal static class VarWrites
     /// <summary>
     /// Applies validated writes. The reply has the new versions, or explains why the resulting state is not allowed.
     /// </summary>
-    public static CommandReply Make(Draft draft, IReadOnlyList<VarWrite> writes)
+    public static CommandReply Apply(StateTransaction transaction, IReadOnlyList<VarWrite> writes)
     {
         var reply = Reply.Ok();
         reply.Versions.Capacity = writes.Count;
@@ -51,24 +51,24 @@ internal static class VarWrites
         {
             VarScope.TryParse(writes[i].Scope, out var scope);
             var name = new VarName(scope, writes[i].Key);
-            reply.Versions.Add(Put(draft, name, JsonBytes.Trimmed(writes[i].Json), writes[i].Sealed));
+            reply.Versions.Add(Put(transaction, name, JsonBytes.Trimmed(writes[i].Json), writes[i].Sealed));
             touchesSettings |= IsSetting(name);
         }
 
-        return CheckWhole(draft, touchesSettings) ?? reply;
+        return CheckResultingState(transaction, touchesSettings) ?? reply;
     }
 
-    /// <summary>Like <see cref="Make"/>, for a command whose reply also contains a node.</summary>
-    public static CommandReply MakeWith(Draft draft, IReadOnlyList<VarWrite> writes, Node node)
+    /// <summary>Like <see cref="Apply"/>, for a command whose reply also contains a node.</summary>
+    public static CommandReply ApplyWithNode(StateTransaction transaction, IReadOnlyList<VarWrite> writes, Node node)
     {
-        var reply = Make(draft, writes);
-        reply.Node = reply.Code == ReplyCodes.Ok ? NodeRecords.Of(node) : null;
+        var reply = Apply(transaction, writes);
+        reply.Node = reply.Code == ReplyCodes.Ok ? NodeRecords.ToProto(node) : null;
         return reply;
     }
 
     /// <summary>Returns the writes with their scope replaced by that of the node.</summary>
     public static IReadOnlyList<VarWrite> ForNode(IEnumerable<VarWrite> writes, string node) =>
-        [.. writes.Select(write => new VarWrite(write) { Scope = VarScope.OfNode(node).ToString() })];
+        [.. writes.Select(write => new VarWrite(write) { Scope = VarScope.ForNode(node).ToString() })];
 
     public static CommandReply? CheckName(string scopeText, string key, out VarName name)
     {
@@ -84,30 +84,30 @@ internal static class VarWrites
             : Reply.Invalid($"'{Clip.To(key, Names.MaxName)}' is no key; it has letters, digits and ._-/ (at most {Names.MaxKey})");
     }
 
-    public static CommandReply? CheckVersion(Draft draft, VarName name, long ifVersion)
+    public static CommandReply? CheckVersion(StateTransaction transaction, VarName name, long ifVersion)
     {
-        var version = draft.State.Vars.Find(name)?.Version ?? 0;
+        var version = transaction.State.Vars.Find(name)?.Version ?? 0;
         return version == ifVersion
             ? null
             : Reply.Conflict($"{name.Key} in scope {name.Scope} has version {version}, not {ifVersion} (0 means that it does not exist); nothing was changed. Read it again and decide anew.");
     }
 
     /// <summary>Writes the next version of a variable and returns its version number.</summary>
-    public static long Put(Draft draft, VarName name, Utf8Text value, ByteString @sealed) =>
-        Put(draft, name, value, @sealed, isDeleted: false, "var.set");
+    public static long Put(StateTransaction transaction, VarName name, Utf8Text value, ByteString @sealed) =>
+        Put(transaction, name, value, @sealed, isDeleted: false, "var.set");
 
     /// <summary>Adds a version that marks the variable as deleted, and returns its version number.</summary>
-    public static long Delete(Draft draft, VarName name) =>
-        Put(draft, name, default, ByteString.Empty, isDeleted: true, "var.deleted");
+    public static long Delete(StateTransaction transaction, VarName name) =>
+        Put(transaction, name, default, ByteString.Empty, isDeleted: true, "var.deleted");
 
     public static bool IsSetting(VarName name) => name.Key.StartsWith(Settings.Prefix, StringComparison.Ordinal);
 
     /// <summary>
     /// Checks the variables after the writes: the limits on their number and size, and that the settings are consistent.
     /// </summary>
-    public static CommandReply? CheckWhole(Draft draft, bool touchesSettings)
+    public static CommandReply? CheckResultingState(StateTransaction transaction, bool touchesSettings)
     {
-        if (draft.State.Vars.Count > Limits.Vars || draft.State.Vars.Size > Limits.VarBytes)
+        if (transaction.State.Vars.Count > Limits.Vars || transaction.State.Vars.Size > Limits.VarBytes)
         {
             return Reply.Invalid($"the cluster would have more than {Limits.Vars} variables or {Limits.VarBytes >> 20} MiB of them; delete some");
         }
@@ -117,13 +117,13 @@ internal static class VarWrites
             return null;
         }
 
-        draft.UseSettingsFromVars();
-        return draft.State.Settings.Problem() is { } problem ? Reply.Invalid(problem) : null;
+        transaction.UseSettingsFromVars();
+        return transaction.State.Settings.Validate() is { } error ? Reply.Invalid(error) : null;
     }
 
-    private static long Put(Draft draft, VarName name, Utf8Text value, ByteString @sealed, bool isDeleted, string kind)
+    private static long Put(StateTransaction transaction, VarName name, Utf8Text value, ByteString @sealed, bool isDeleted, string kind)
     {
-        var old = draft.State.Vars.FindAny(name);
+        var old = transaction.State.Vars.FindAny(name);
         var version = (old?.Version ?? 0) + 1;
         var item = new ExtraVar
         {
@@ -133,13 +133,13 @@ internal static class VarWrites
             Sealed = @sealed,
             Deleted = isDeleted,
             Version = version,
-            OldestVersion = Pruning.PruneVersions(draft, name, version, old?.OldestVersion ?? 1),
-            Index = draft.Index,
-            TimeMs = draft.TimeMs,
-            Actor = draft.Actor,
+            OldestVersion = StatePruner.PruneVersions(transaction, name, version, old?.OldestVersion ?? 1),
+            Index = transaction.Index,
+            TimeMs = transaction.TimeMs,
+            Actor = transaction.Actor,
         };
-        draft.Put(item, isNewVersion: true);
-        draft.Emit(kind, old, item);
+        transaction.Put(item, isNewVersion: true);
+        transaction.Emit(kind, old, item);
         return version;
     }
 
@@ -161,6 +161,6 @@ internal static class VarWrites
                 : $"the value of {name.Key} is not valid JSON (nested at most {Limits.JsonDepth} deep); a text needs quotes, for example \"text\"");
         }
 
-        return IsSetting(name) && SettingRule.Problem(name, write.Json.ToStringUtf8(), isSecret, clusterVersion) is { } problem ? Reply.Invalid(problem) : null;
+        return IsSetting(name) && SettingRule.Validate(name, write.Json.ToStringUtf8(), isSecret, clusterVersion) is { } error ? Reply.Invalid(error) : null;
     }
 }

@@ -10,13 +10,13 @@ namespace Pryvd.Dev;
 internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : IAsyncDisposable
 {
     /// <summary>One node for each of the addresses 127.0.0.1 to 127.0.0.9.</summary>
-    public const int MostNodes = 9;
+    public const int MaxNodes = 9;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Long enough to watch how the other nodes react to the failure.</summary>
-    private static readonly TimeSpan PauseAfterEnd = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(10);
 
     public string Folder { get; } = folder;
 
@@ -25,7 +25,7 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
     /// <summary>Starts the daemons. Existing data in the folder is reused.</summary>
     public static DevCluster Start(string folder, int nodes)
     {
-        DevFolder.Make(folder, Environment.IsPrivilegedProcess);
+        DevFolder.Create(folder, Environment.IsPrivilegedProcess);
         return new DevCluster(folder, [.. Enumerable.Range(1, nodes).Select(n => DevNode.Start(n, folder))]);
     }
 
@@ -34,38 +34,38 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
     /// removed.</exception>
     public static void Reset(string folder)
     {
-        var foreign = Enumerable.Range(1, MostNodes).Select(number => Path.Combine(folder, $"n{number}")).FirstOrDefault(data => Directory.Exists(data) && !DataVersion.IsIn(data) && Directory.EnumerateFileSystemEntries(data).Any());
+        var foreign = Enumerable.Range(1, MaxNodes).Select(number => Path.Combine(folder, $"n{number}")).FirstOrDefault(data => Directory.Exists(data) && !DataVersion.IsIn(data) && Directory.EnumerateFileSystemEntries(data).Any());
         if (foreign is not null)
         {
             throw new DevException($"{foreign} is not the data of a node, so nothing was removed.");
         }
 
-        for (var number = 1; number <= MostNodes && Directory.Exists(folder); number++)
+        for (var number = 1; number <= MaxNodes && Directory.Exists(folder); number++)
         {
             foreach (var file in (string[])[$"n{number}.log", $"n{number}.sock", $"n{number}.sock.lock"])
             {
                 File.Delete(Path.Combine(folder, file));
             }
 
-            WholeFolder.Delete(Path.Combine(folder, $"n{number}"));
+            DirectoryTree.Delete(Path.Combine(folder, $"n{number}"));
         }
     }
 
     /// <summary>Restarts daemons that have exited, as systemd would, until cancelled.</summary>
-    public async Task KeepAsync(CancellationToken stop)
+    public async Task SuperviseAsync(CancellationToken stop)
     {
         var since = new Dictionary<DevNode, long>();
-        using var timer = new PeriodicTimer(Pause);
+        using var timer = new PeriodicTimer(PollInterval);
         using var ending = stop.Register(timer.Dispose);
         while (await timer.WaitForNextTickAsync(CancellationToken.None))
         {
             foreach (var node in Nodes.Where(node => node.HasExited))
             {
                 since.TryAdd(node, Stopwatch.GetTimestamp());
-                if (Stopwatch.GetElapsedTime(since[node]) > PauseAfterEnd)
+                if (Stopwatch.GetElapsedTime(since[node]) > RestartDelay)
                 {
                     since.Remove(node);
-                    node.StartAgain();
+                    node.Restart();
                 }
             }
         }
@@ -74,67 +74,67 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
     /// <summary>
     /// Forms a cluster as an operator would: init on the first node, then a token and a join for each of the others.
     /// </summary>
-    public async Task FormAsync(Action<string> say, CancellationToken stop)
+    public async Task BootstrapAsync(Action<string> reportProgress, CancellationToken stop)
     {
         foreach (var node in Nodes)
         {
-            await UntilAsync(node, _ => true, "does not answer", stop);
+            await WaitForStatusAsync(node, _ => true, "does not answer", stop);
         }
 
         var first = Nodes[0];
         if (await first.StatusAsync() is { State: "new" })
         {
-            say($"{first.Name}: init");
-            var made = await first.Cluster.InitAsync(new InitRequest { ClusterName = "dev" }, cancellationToken: stop).ResponseAsync;
-            say($"{first.Name}: the recovery key is in {made.RecoveryKeyFile}");
+            reportProgress($"{first.Name}: init");
+            var created = await first.Cluster.InitAsync(new InitRequest { ClusterName = "dev" }, cancellationToken: stop).ResponseAsync;
+            reportProgress($"{first.Name}: the recovery key is in {created.RecoveryKeyFile}");
         }
 
         foreach (var node in Nodes.Skip(1))
         {
             if (await node.StatusAsync() is { State: "new" })
             {
-                await JoinAsync(first, node, say, stop);
+                await JoinAsync(first, node, reportProgress, stop);
             }
         }
 
         foreach (var node in Nodes)
         {
-            await UntilAsync(node, s => s.State == "running" && s.Quorum, "has no leader", stop);
+            await WaitForStatusAsync(node, s => s.State == "running" && s.Quorum, "has no leader", stop);
         }
     }
 
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(Nodes.Select(n => n.StopAsync()));
-        await Task.WhenAll(Nodes.Select(n => GuardEnding.RunAsync(n.DataDir)));
+        await Task.WhenAll(Nodes.Select(n => GuardShutdown.RunAsync(n.DataDir)));
         foreach (var node in Nodes)
         {
             node.Dispose();
         }
     }
 
-    private static async Task JoinAsync(DevNode first, DevNode node, Action<string> say, CancellationToken stop)
+    private static async Task JoinAsync(DevNode first, DevNode node, Action<string> reportProgress, CancellationToken stop)
     {
-        await UntilAsync(first, s => s.Quorum, "has no leader", stop);
+        await WaitForStatusAsync(first, s => s.Quorum, "has no leader", stop);
         var token = await first.Tokens.CreateTokenAsync(new CreateTokenRequest(), cancellationToken: stop).ResponseAsync;
         using var join = node.Cluster.Join(new JoinRequest { Peers = { first.Address }, Token = token.Token }, cancellationToken: stop);
         await foreach (var progress in join.ResponseStream.ReadAllAsync(stop))
         {
-            say($"{node.Name}: {progress.Message}");
+            reportProgress($"{node.Name}: {progress.Message}");
         }
     }
 
-    private static async Task UntilAsync(DevNode node, Func<StatusReply, bool> reached, string otherwise, CancellationToken stop)
+    private static async Task WaitForStatusAsync(DevNode node, Func<StatusReply, bool> reached, string timeoutText, CancellationToken stop)
     {
-        var giveUp = Deadline.In(Patience);
+        var deadline = Deadline.In(StartTimeout);
         while (await node.StatusAsync() is not { } status || !reached(status))
         {
-            if (node.HasExited || giveUp.IsOver)
+            if (node.HasExited || deadline.IsExpired)
             {
-                throw new DevException($"{node.Name} {(node.HasExited ? "has exited" : otherwise)}. Its log, {node.LogFile}, ends with:\n{node.LastWords()}");
+                throw new DevException($"{node.Name} {(node.HasExited ? "has exited" : timeoutText)}. Its log, {node.LogFile}, ends with:\n{node.LogTail()}");
             }
 
-            await Task.Delay(Pause, stop);
+            await Task.Delay(PollInterval, stop);
         }
     }
 }

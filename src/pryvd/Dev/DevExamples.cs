@@ -37,16 +37,16 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
     }
 
     /// <summary>Applies the examples that can run on this machine and reports the others.</summary>
-    public async Task ApplyAsync(DevNode node, Action<string> say, CancellationToken stop)
+    public async Task ApplyAsync(DevNode node, Action<string> progress, CancellationToken stop)
     {
         foreach (var example in All.Where(e => e.Missing.Length > 0))
         {
-            say($"{example.Name} is skipped: {example.Missing}");
+            progress($"{example.Name} is skipped: {example.Missing}");
         }
 
         foreach (var example in All.Where(e => e.Missing.Length == 0))
         {
-            say(await ApplyAsync(node, example, stop));
+            progress(await ApplyAsync(node, example, stop));
         }
     }
 
@@ -62,9 +62,9 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
         name, FileOf(folder, name),
         File.Exists(Path.Combine(folder, name, "bin", name + ".tar.gz")) ? "" : "it is not built; run: make build");
 
-    private static DevExample Installed(string folder, string name, string program, string package) => new(
+    private static DevExample Installed(string folder, string name, string executable, string package) => new(
         name, FileOf(folder, name),
-        PathFolders.Any(f => File.Exists(Path.Combine(f, program))) ? "" : $"{program} is not on this machine; on Debian: apt-get install {package}");
+        PathFolders.Any(f => File.Exists(Path.Combine(f, executable))) ? "" : $"{executable} is not on this machine; on Debian: apt-get install {package}");
 
     private static string FileOf(string folder, string name) => Path.Combine(folder, name, name + ".yaml");
 
@@ -73,7 +73,7 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
     /// <summary>A component that already exists is left unchanged.</summary>
     private static async Task<string> ApplyAsync(DevNode node, DevExample example, CancellationToken stop)
     {
-        string[] apply = [.. DevNode.OwnProgram, "component", "apply", example.File, "--if-version", "0", "--yes", "--detach", "--socket", node.Socket];
+        string[] apply = [.. DevNode.SelfCommand, "component", "apply", example.File, "--if-version", "0", "--yes", "--detach", "--socket", node.Socket];
         using var process = Process.Start(new ProcessStartInfo(apply[0], apply[1..]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         var output = process.StandardOutput.ReadToEndAsync(stop);
         var error = await process.StandardError.ReadToEndAsync(stop);

@@ -10,7 +10,7 @@ internal static class DevFolder
 {
     private const string Name = "pryvd-dev";
     private const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-    private const UnixFileMode Passing = UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    private const UnixFileMode Traversable = UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     /// <summary>Returns the default data folder. Root gets one outside its home, which other users cannot enter.</summary>
     /// <param name="state">XDG_STATE_HOME, or null if it is not set.</param>
@@ -39,12 +39,12 @@ internal static class DevFolder
     }
 
     /// <summary>An existing folder keeps its permissions.</summary>
-    public static void Make(string folder, bool isRoot)
+    public static void Create(string folder, bool isRoot)
     {
         if (!Directory.Exists(folder))
         {
             Directory.CreateDirectory(folder, Owner);
-            File.SetUnixFileMode(folder, isRoot ? Owner | Passing : Owner);
+            File.SetUnixFileMode(folder, isRoot ? Owner | Traversable : Owner);
         }
     }
 
@@ -53,17 +53,17 @@ internal static class DevFolder
     /// data that is in use.
     /// </summary>
     /// <exception cref="DevException">Another process holds the lock.</exception>
-    public static LockFile Take(string folder)
+    public static LockFile Acquire(string folder)
     {
-        Make(folder, Environment.IsPrivilegedProcess);
-        return LockFile.TryTake(Path.Combine(folder, "dev.lock"), out var holder)
+        Create(folder, Environment.IsPrivilegedProcess);
+        return LockFile.TryAcquire(Path.Combine(folder, "dev.lock"), out var holder)
             ?? throw new DevException($"Another 'pryvd dev' is running with the data in {folder}, as process {holder}.");
     }
 
     /// <summary>Returns the topmost folder on the path that other users cannot enter, or null if there is none.</summary>
-    public static string? Closed(string folder)
+    public static string? FindInaccessible(string folder)
     {
-        var closed = Path.GetDirectoryName(folder) is { } parent ? Closed(parent) : null;
+        var closed = Path.GetDirectoryName(folder) is { } parent ? FindInaccessible(parent) : null;
         return closed ?? ((File.GetUnixFileMode(folder) & UnixFileMode.OtherExecute) == 0 ? folder : null);
     }
 }

@@ -15,11 +15,11 @@ namespace Pryvd.Dev;
 internal sealed class DevNode : IDisposable
 {
     private const int PeerPort = 7411;
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
 
     // The watcher checks its parent pid in /proc/self/status, so that it never signals a process that reused the pid of an exited
     // daemon.
-    private const string Watch = """
+    private const string WatchScript = """
         log=$1 data=$2 program=$3 assembly=$4; shift 4; exec 3<&0
         (
           cat <&3 >/dev/null
@@ -39,7 +39,7 @@ internal sealed class DevNode : IDisposable
     /// Daemon processes that have exited. Their pipes stay open until the cluster stops, because otherwise their watcher shells
     /// would stop this node's instances.
     /// </summary>
-    private readonly List<Process> _former = [];
+    private readonly List<Process> _exited = [];
     private Process _process;
 
     private DevNode(int number, string folder)
@@ -80,9 +80,9 @@ internal sealed class DevNode : IDisposable
     public static DevNode Start(int number, string folder) => new(number, folder);
 
     /// <summary>Starts the daemon again after it has exited.</summary>
-    public void StartAgain()
+    public void Restart()
     {
-        _former.Add(_process);
+        _exited.Add(_process);
         _process = Launch(Number, _folder);
     }
 
@@ -97,8 +97,8 @@ internal sealed class DevNode : IDisposable
 
         // Create the log with owner-only permissions, because other users may enter the folder.
         File.Open(log, new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.Write, Share = FileShare.ReadWrite, UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite }).Dispose();
-        string[] shell = ["sh", "-c", Watch, "sh", log, DataOf(folder, number), OwnProgram[0], OwnProgram.ElementAtOrDefault(1) ?? ""];
-        var start = new ProcessStartInfo("setsid", [.. shell, .. OwnProgram, .. run]) { RedirectStandardInput = true };
+        string[] shell = ["sh", "-c", WatchScript, "sh", log, DataOf(folder, number), SelfCommand[0], SelfCommand.ElementAtOrDefault(1) ?? ""];
+        var start = new ProcessStartInfo("setsid", [.. shell, .. SelfCommand, .. run]) { RedirectStandardInput = true };
         return Process.Start(start)!;
     }
 
@@ -116,15 +116,15 @@ internal sealed class DevNode : IDisposable
     }
 
     /// <summary>The last lines that the daemon logged.</summary>
-    public string LastWords() => File.Exists(LogFile) ? string.Join('\n', File.ReadLines(LogFile).TakeLast(3)) : "it logged nothing";
+    public string LogTail() => File.Exists(LogFile) ? string.Join('\n', File.ReadLines(LogFile).TakeLast(3)) : "it logged nothing";
 
     public async Task StopAsync()
     {
         _process.StandardInput.Close();
-        using var patience = new CancellationTokenSource(StopPatience);
+        using var timeout = new CancellationTokenSource(StopTimeout);
         try
         {
-            await _process.WaitForExitAsync(patience.Token);
+            await _process.WaitForExitAsync(timeout.Token);
         }
         catch (OperationCanceledException)
         {
@@ -152,12 +152,12 @@ internal sealed class DevNode : IDisposable
     public void Dispose()
     {
         _channel.Dispose();
-        _former.ForEach(process => process.Dispose());
+        _exited.ForEach(process => process.Dispose());
         _process.Dispose();
     }
 
     /// <summary>The command that starts this program: its own executable, or dotnet with the assembly.</summary>
-    public static string[] OwnProgram
+    public static string[] SelfCommand
     {
         get
         {
@@ -167,7 +167,7 @@ internal sealed class DevNode : IDisposable
     }
 
     /// <summary>The command line that starts this program, for use in printed hints.</summary>
-    public static string ProgramLine => string.Join(' ', OwnProgram);
+    public static string SelfCommandLine => string.Join(' ', SelfCommand);
 
     private static string DataOf(string folder, int number) => Path.Combine(folder, $"n{number}");
 

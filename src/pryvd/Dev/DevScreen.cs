@@ -7,7 +7,7 @@ namespace Pryvd.Dev;
 /// <summary>Shows the state of the cluster: as a live table on a terminal, otherwise as one line per change.</summary>
 internal sealed class DevScreen(DevCluster cluster, TextWriter output)
 {
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromMilliseconds(250);
 
     public Task RunAsync(bool isTerminal, CancellationToken stop) => isTerminal ? LiveAsync(stop) : LinesAsync(stop);
 
@@ -16,7 +16,7 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
         while (!stop.IsCancellationRequested)
         {
             live.UpdateTarget(PageOf(await ReadAsync(), await InstancesAsync()));
-            await PauseAsync(stop);
+            await DelayAsync(stop);
         }
     });
 
@@ -25,8 +25,8 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
         var last = "";
         while (!stop.IsCancellationRequested)
         {
-            var seen = await ReadAsync();
-            var line = string.Join("  ", seen.Select(s => s.Status is { } status
+            var statuses = await ReadAsync();
+            var line = string.Join("  ", statuses.Select(s => s.Status is { } status
                 ? $"{s.Node.Name}: {status.Role}, term {status.Term}, leader {(status.Leader.Length > 0 ? status.Leader : "none")}"
                 : $"{s.Node.Name}: down")
                 .Concat((await InstancesAsync()).Select(i => $"{i.Id}: {i.State}{(i.Node.Length > 0 ? " on " + i.Node : "")}")));
@@ -35,7 +35,7 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
                 await output.WriteLineAsync(last = line);
             }
 
-            await PauseAsync(stop);
+            await DelayAsync(stop);
         }
     }
 
@@ -56,8 +56,8 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
         return [];
     }
 
-    private static Rows PageOf(IEnumerable<(DevNode Node, StatusReply? Status)> seen, IReadOnlyList<Instance> instances) =>
-        instances.Count == 0 ? new Rows(NodesOf(seen)) : new Rows(NodesOf(seen), InstancesOf(instances));
+    private static Rows PageOf(IEnumerable<(DevNode Node, StatusReply? Status)> statuses, IReadOnlyList<Instance> instances) =>
+        instances.Count == 0 ? new Rows(NodesOf(statuses)) : new Rows(NodesOf(statuses), InstancesOf(instances));
 
     private static Table InstancesOf(IEnumerable<Instance> instances)
     {
@@ -72,10 +72,10 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
         return table;
     }
 
-    private static Table NodesOf(IEnumerable<(DevNode Node, StatusReply? Status)> seen)
+    private static Table NodesOf(IEnumerable<(DevNode Node, StatusReply? Status)> statuses)
     {
         var table = new Table().Border(TableBorder.Rounded).AddColumns("node", "address", "role", "leader", "term", "commit", "applied");
-        foreach (var (node, status) in seen)
+        foreach (var (node, status) in statuses)
         {
             table.AddRow(status is null
                 ? [node.Name, node.Address, "[red]down[/]", "", "", "", ""]
@@ -85,11 +85,11 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
         return table.Caption("A daemon that exits is restarted after 10 s; Ctrl-C stops the cluster and keeps its data");
     }
 
-    private static async Task PauseAsync(CancellationToken stop)
+    private static async Task DelayAsync(CancellationToken stop)
     {
         try
         {
-            await Task.Delay(Pace, stop);
+            await Task.Delay(RefreshInterval, stop);
         }
         catch (OperationCanceledException)
         {

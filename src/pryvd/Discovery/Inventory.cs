@@ -10,7 +10,7 @@ namespace Pryvd.Discovery;
 public static class Inventory
 {
     /// <summary>How long a missing machine that is not a node is retained.</summary>
-    private const long KeptMs = 7L * 86_400_000;
+    private const long MissingRetentionMs = 7L * 86_400_000;
 
     /// <summary>
     /// Maximum size of one source in the cluster's state. The machines that have been missing longest are dropped first.
@@ -21,22 +21,22 @@ public static class Inventory
     /// <param name="listing">The source's latest response.</param>
     /// <param name="isNode">Whether a node with the given name exists.</param>
     /// <param name="nowMs">The cluster time.</param>
-    public static MachineSource After(MachineSource known, Listing listing, Func<string, bool> isNode, long nowMs)
+    public static MachineSource Merge(MachineSource known, DiscoveryResult listing, Func<string, bool> isNode, long nowMs)
     {
-        var isEmptied = listing is { Problem: "", Machines.Count: 0 } && known.Machines.Values.Any(machine => !machine.IsMissing);
-        var problem = isEmptied ? "its list is empty, which is treated as an error; delete its variable if the list should be empty" : listing.Problem;
+        var isEmptied = listing is { Error: "", Machines.Count: 0 } && known.Machines.Values.Any(machine => !machine.IsMissing);
+        var error = isEmptied ? "its list is empty, which is treated as an error; delete its variable if the list should be empty" : listing.Error;
         var listed = listing.Machines.ToDictionary(machine => machine.Name, StringComparer.Ordinal);
         var others = known.Machines.Values.Where(machine => !listed.ContainsKey(machine.Name))
-            .Select(machine => problem.Length > 0 || machine.IsMissing ? machine : machine with { MissingMs = nowMs })
-            .Where(machine => !machine.IsMissing || nowMs - machine.MissingMs < KeptMs || isNode(machine.Name));
-        return new MachineSource(known.Name, Clip.To(problem, MachineSource.MaxProblem), Fitting([.. listed.Values, .. others]));
+            .Select(machine => error.Length > 0 || machine.IsMissing ? machine : machine with { MissingMs = nowMs })
+            .Where(machine => !machine.IsMissing || nowMs - machine.MissingMs < MissingRetentionMs || isNode(machine.Name));
+        return new MachineSource(known.Name, Clip.To(error, MachineSource.MaxErrorLength), Truncate([.. listed.Values, .. others]));
     }
 
-    private static ImmutableSortedDictionary<string, Machine> Fitting(IEnumerable<Machine> machines)
+    private static ImmutableSortedDictionary<string, Machine> Truncate(IEnumerable<Machine> machines)
     {
-        var room = MaxCharacters;
+        var remaining = MaxCharacters;
         return machines.OrderByDescending(machine => machine.IsMissing ? machine.MissingMs : long.MaxValue).Take(MachineSource.MaxMachines)
-            .TakeWhile(machine => (room -= SizeOf(machine)) >= 0)
+            .TakeWhile(machine => (remaining -= SizeOf(machine)) >= 0)
             .ToImmutableSortedDictionary(machine => machine.Name, machine => machine, StringComparer.Ordinal);
     }
 

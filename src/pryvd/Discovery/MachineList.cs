@@ -17,44 +17,44 @@ public static class MachineList
     private static readonly char[] Blanks = [' ', '\t', '\r'];
 
     /// <param name="bytes">The list. Bytes beyond <see cref="MaxBytes"/> are ignored.</param>
-    public static Listing Read(ReadOnlySpan<byte> bytes)
+    public static DiscoveryResult Read(ReadOnlySpan<byte> bytes)
     {
-        var isCut = bytes.Length > MaxBytes;
-        bytes = isCut ? bytes[..(bytes[..MaxBytes].LastIndexOf((byte)'\n') + 1)] : bytes;
-        var (text, problem) = FileText.Of(bytes);
+        var isTruncated = bytes.Length > MaxBytes;
+        bytes = isTruncated ? bytes[..(bytes[..MaxBytes].LastIndexOf((byte)'\n') + 1)] : bytes;
+        var (text, error) = FileText.Decode(bytes);
         if (text is null)
         {
-            return Listing.Failed($"the list {problem}");
+            return DiscoveryResult.Failed($"the list {error}");
         }
 
         if (text.AsSpan().TrimStart() is not ['[' or '{', ..])
         {
-            return Of(ReadLines(text), isCut);
+            return Collect(ReadLines(text), isTruncated);
         }
 
-        return isCut ? Listing.Failed($"the list has more than {MaxBytes} bytes, which is the limit for JSON") : ReadJson(text);
+        return isTruncated ? DiscoveryResult.Failed($"the list has more than {MaxBytes} bytes, which is the limit for JSON") : ReadJson(text);
     }
 
     /// <summary>Skips invalid entries, duplicates, and entries beyond the limit.</summary>
-    public static Listing Of(IEnumerable<(Machine? Machine, string Problem)> found, bool isCut = false)
+    public static DiscoveryResult Collect(IEnumerable<(Machine? Machine, string Problem)> found, bool isTruncated = false)
     {
         var machines = new Dictionary<string, Machine>(StringComparer.Ordinal);
-        var problem = "";
+        var error = "";
         foreach (var (listed, fault) in found)
         {
             if (machines.Count == MachineSource.MaxMachines)
             {
-                isCut = true;
+                isTruncated = true;
                 break;
             }
 
             // A machine joins under its lowercase host name, regardless of how the list spells it.
             var machine = listed is null ? null : listed with { Name = listed.Name.ToLowerInvariant() };
-            var wrong = machine is null ? fault : machine.Problem() ?? (machines.TryAdd(machine.Name, machine) ? "" : $"machine {machine.Name} is listed twice; the first entry is used");
-            problem = problem.Length > 0 ? problem : wrong;
+            var wrong = machine is null ? fault : machine.Validate() ?? (machines.TryAdd(machine.Name, machine) ? "" : $"machine {machine.Name} is listed twice; the first entry is used");
+            error = error.Length > 0 ? error : wrong;
         }
 
-        return new Listing([.. machines.Values], isCut ? $"the list is too long: only its first {machines.Count} machines are used (limits: {MachineSource.MaxMachines} machines, {MaxBytes >> 20} MiB); split it over several sources" : problem);
+        return new DiscoveryResult([.. machines.Values], isTruncated ? $"the list is too long: only its first {machines.Count} machines are used (limits: {MachineSource.MaxMachines} machines, {MaxBytes >> 20} MiB); split it over several sources" : error);
     }
 
     private static IEnumerable<(Machine? Machine, string Problem)> ReadLines(string text)
@@ -63,45 +63,45 @@ public static class MachineList
         foreach (var line in text.Split('\n'))
         {
             number++;
-            var words = line.Split(Blanks, StringSplitOptions.RemoveEmptyEntries).TakeWhile(word => !word.StartsWith('#')).ToArray();
-            if (words.Length > 0)
+            var tokens = line.Split(Blanks, StringSplitOptions.RemoveEmptyEntries).TakeWhile(word => !word.StartsWith('#')).ToArray();
+            if (tokens.Length > 0)
             {
-                yield return ReadLine(words, number);
+                yield return ReadLine(tokens, number);
             }
         }
     }
 
-    private static (Machine? Machine, string Problem) ReadLine(string[] words, int line)
+    private static (Machine? Machine, string Problem) ReadLine(string[] tokens, int line)
     {
-        var hasAddress = words.Length > 1 && !words[1].Contains('=', StringComparison.Ordinal);
-        var tags = words.Skip(hasAddress ? 2 : 1).ToList();
-        if (tags.FirstOrDefault(tag => tag.IndexOf('=', StringComparison.Ordinal) <= 0) is { } odd)
+        var hasAddress = tokens.Length > 1 && !tokens[1].Contains('=', StringComparison.Ordinal);
+        var tags = tokens.Skip(hasAddress ? 2 : 1).ToList();
+        if (tags.FirstOrDefault(tag => tag.IndexOf('=', StringComparison.Ordinal) <= 0) is { } invalid)
         {
-            return (null, $"line {line} has '{Clip.To(odd, 64)}' where a tag KEY=VALUE should be; a line is NAME [ADDRESS] [KEY=VALUE...]");
+            return (null, $"line {line} has '{Clip.To(invalid, 64)}' where a tag KEY=VALUE should be; a line is NAME [ADDRESS] [KEY=VALUE...]");
         }
 
-        var machine = new Machine(words[0], hasAddress ? words[1] : "", TagSet.From(tags.Select(tag => tag.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], pair[1]))));
-        return machine.Problem() is { } problem ? (null, $"line {line}: {problem}") : (machine, "");
+        var machine = new Machine(tokens[0], hasAddress ? tokens[1] : "", TagSet.From(tags.Select(tag => tag.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], pair[1]))));
+        return machine.Validate() is { } error ? (null, $"line {line}: {error}") : (machine, "");
     }
 
-    private static Listing ReadJson(string text)
+    private static DiscoveryResult ReadJson(string text)
     {
         try
         {
             using var document = JsonDocument.Parse(text, new JsonDocumentOptions { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip });
             var list = document.RootElement;
             return list.ValueKind == JsonValueKind.Array
-                ? Of([.. list.EnumerateArray().Select(ReadItem)])
-                : Listing.Failed("""the list is a JSON object; a list such as [{"name": "n4", "address": "10.0.0.4", "tags": {"disk": "ssd"}}] is needed""");
+                ? Collect([.. list.EnumerateArray().Select(ReadItem)])
+                : DiscoveryResult.Failed("""the list is a JSON object; a list such as [{"name": "n4", "address": "10.0.0.4", "tags": {"disk": "ssd"}}] is needed""");
         }
         catch (JsonException fault)
         {
-            return Listing.Failed($"the list is not valid JSON: see line {fault.LineNumber + 1}");
+            return DiscoveryResult.Failed($"the list is not valid JSON: see line {fault.LineNumber + 1}");
         }
         catch (InvalidOperationException)
         {
             // An unpaired surrogate, which JSON can encode but which is not valid Unicode.
-            return Listing.Failed("the list has a string that is not valid Unicode");
+            return DiscoveryResult.Failed("the list has a string that is not valid Unicode");
         }
     }
 

@@ -2,8 +2,8 @@ namespace Pryvd.Discovery;
 
 /// <summary>Runs a command on this machine.</summary>
 /// <param name="command">The program and its arguments.</param>
-/// <param name="patience">The command is killed after this time.</param>
+/// <param name="timeout">The command is killed after this time.</param>
 /// <param name="maxOutput">In bytes; further output is dropped.</param>
 /// <param name="cancel">Kills the command.</param>
 /// <returns>The output, and an error phrase to print after the program's name, or null on success.</returns>
-public delegate Task<(string Output, string? Problem)> RunCommand(IReadOnlyList<string> command, TimeSpan patience, int maxOutput, CancellationToken cancel);
+public delegate Task<(string Output, string? Problem)> RunCommand(IReadOnlyList<string> command, TimeSpan timeout, int maxOutput, CancellationToken cancel);

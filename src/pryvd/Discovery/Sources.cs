@@ -7,7 +7,7 @@ using Pryvd.Model;
 namespace Pryvd.Discovery;
 
 /// <summary>
-/// Queries discovery sources. Each response is limited in time and size. A failure is returned as a <see cref="Listing"/> with an
+/// Queries discovery sources. Each response is limited in time and size. A failure is returned as a <see cref="DiscoveryResult"/> with an
 /// error.
 /// </summary>
 public sealed class Sources(RunCommand run) : IDisposable
@@ -15,37 +15,37 @@ public sealed class Sources(RunCommand run) : IDisposable
     private readonly HttpClient _http = new(new SocketsHttpHandler { PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5), UseCookies = false }) { Timeout = Timeout.InfiniteTimeSpan };
 
     /// <summary>Reads in progress. A hung file system blocks a thread, so only one read per file runs at a time.</summary>
-    private readonly ConcurrentDictionary<string, Task<Listing>> _files = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Task<DiscoveryResult>> _files = new(StringComparer.Ordinal);
 
-    public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan QueryTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     public void Dispose() => _http.Dispose();
 
-    public async Task<Listing> AskAsync(SourceSetting source, CancellationToken cancel)
+    public async Task<DiscoveryResult> QueryAsync(SourceSetting source, CancellationToken cancel)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(Patience);
+        limit.CancelAfter(QueryTimeout);
         try
         {
             return source.Kind switch
             {
-                SourceKind.File => await ReadFileAsync(source.Place[0], limit.Token),
-                SourceKind.Http => await ReadHttpAsync(source.Place[0], limit.Token),
+                SourceKind.File => await ReadFileAsync(source.Location[0], limit.Token),
+                SourceKind.Http => await ReadHttpAsync(source.Location[0], limit.Token),
                 SourceKind.Dns => await ReadDnsAsync(source, limit.Token),
-                _ => await ReadCommandAsync(source.Place, cancel),
+                _ => await ReadCommandAsync(source.Location, cancel),
             };
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            return Listing.Failed($"there was no answer within {Patience.TotalSeconds:0.#} s");
+            return DiscoveryResult.Failed($"there was no answer within {QueryTimeout.TotalSeconds:0.#} s");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or HttpRequestException or UriFormatException)
         {
-            return Listing.Failed(failure.Message.TrimEnd('.'));
+            return DiscoveryResult.Failed(failure.Message.TrimEnd('.'));
         }
     }
 
-    private async Task<Listing> ReadFileAsync(string path, CancellationToken cancel)
+    private async Task<DiscoveryResult> ReadFileAsync(string path, CancellationToken cancel)
     {
         var reading = _files.GetOrAdd(path, static path => Task.Run(async () =>
         {
@@ -65,49 +65,49 @@ public sealed class Sources(RunCommand run) : IDisposable
         }
     }
 
-    private async Task<Listing> ReadHttpAsync(string address, CancellationToken cancel)
+    private async Task<DiscoveryResult> ReadHttpAsync(string address, CancellationToken cancel)
     {
         using var answer = await _http.GetAsync(new Uri(address), HttpCompletionOption.ResponseHeadersRead, cancel);
         if (!answer.IsSuccessStatusCode)
         {
-            return Listing.Failed($"the server answered {(int)answer.StatusCode} {answer.ReasonPhrase}");
+            return DiscoveryResult.Failed($"the server answered {(int)answer.StatusCode} {answer.ReasonPhrase}");
         }
 
         await using var body = await answer.Content.ReadAsStreamAsync(cancel);
         return await ReadAsync(body, cancel);
     }
 
-    private async Task<Listing> ReadCommandAsync(IReadOnlyList<string> command, CancellationToken cancel)
+    private async Task<DiscoveryResult> ReadCommandAsync(IReadOnlyList<string> command, CancellationToken cancel)
     {
-        var (output, problem) = await run(command, Patience, MachineList.MaxBytes + 1, cancel);
-        return problem is null ? MachineList.Read(Encoding.UTF8.GetBytes(output)) : Listing.Failed($"{command[0]} {problem}");
+        var (output, error) = await run(command, QueryTimeout, MachineList.MaxBytes + 1, cancel);
+        return error is null ? MachineList.Read(Encoding.UTF8.GetBytes(output)) : DiscoveryResult.Failed($"{command[0]} {error}");
     }
 
     /// <summary>A machine is named after the first label of its host name, which is also its daemon's default name.</summary>
-    private async Task<Listing> ReadDnsAsync(SourceSetting source, CancellationToken cancel)
+    private async Task<DiscoveryResult> ReadDnsAsync(SourceSetting source, CancellationToken cancel)
     {
         if (source.Server.Length > 0 && !IPEndPoint.TryParse(source.Server, out _))
         {
-            return Listing.Failed($"'{source.Server}' is not a valid name server; give its IP, or IP:PORT");
+            return DiscoveryResult.Failed($"'{source.Server}' is not a valid name server; give its IP, or IP:PORT");
         }
 
         try
         {
-            var answer = await new LookupClient(OptionsFor(source.Server)).QueryAsync(source.Place[0], QueryType.SRV, cancellationToken: cancel);
-            return answer.HasError ? Listing.Failed($"the name server says: {answer.ErrorMessage}") : Read(answer);
+            var answer = await new LookupClient(OptionsFor(source.Server)).QueryAsync(source.Location[0], QueryType.SRV, cancellationToken: cancel);
+            return answer.HasError ? DiscoveryResult.Failed($"the name server says: {answer.ErrorMessage}") : Read(answer);
         }
         catch (DnsResponseException)
         {
             // The exception message contains the query id, so every failure would look like a new error.
-            return Listing.Failed("no name server gave an answer");
+            return DiscoveryResult.Failed("no name server gave an answer");
         }
         catch (ArgumentException)
         {
-            return Listing.Failed($"'{source.Place[0]}' is not a valid DNS name");
+            return DiscoveryResult.Failed($"'{source.Location[0]}' is not a valid DNS name");
         }
     }
 
-    private static Listing Read(IDnsQueryResponse answer) => MachineList.Of(answer.Answers.SrvRecords()
+    private static DiscoveryResult Read(IDnsQueryResponse answer) => MachineList.Collect(answer.Answers.SrvRecords()
         .Select(record => (Host: record.Target.Value.TrimEnd('.'), record.Port))
         .OrderBy(record => record.Host, StringComparer.Ordinal)
         .Select(record => ((Machine?)new Machine(record.Host.Split('.')[0], $"{record.Host}:{record.Port}", TagSet.Empty), "")));
@@ -121,11 +121,11 @@ public sealed class Sources(RunCommand run) : IDisposable
             { Port: 0 } withoutPort => new LookupClientOptions(new IPEndPoint(withoutPort.Address, usualPort)),
             var endPoint => new LookupClientOptions(endPoint),
         };
-        (options.UseCache, options.Retries, options.Timeout) = (false, 2, Patience / 4);
+        (options.UseCache, options.Retries, options.Timeout) = (false, 2, QueryTimeout / 4);
         return options;
     }
 
-    private static async Task<Listing> ReadAsync(Stream stream, CancellationToken cancel)
+    private static async Task<DiscoveryResult> ReadAsync(Stream stream, CancellationToken cancel)
     {
         var buffer = new byte[MachineList.MaxBytes + 1];
         var length = await stream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancel);

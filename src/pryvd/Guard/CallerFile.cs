@@ -14,8 +14,8 @@ internal static class CallerFile
     /// <returns>Null if the path no longer refers to that file.</returns>
     public static SafeFileHandle? Find(string path, ulong inode)
     {
-        var found = Libc.Open(path, Libc.OnlyLook | Libc.CloseOnExec);
-        if (!found.IsInvalid && FileFacts.Of(found).Inode == inode)
+        var found = Libc.Open(path, Libc.PathOnly | Libc.CloseOnExec);
+        if (!found.IsInvalid && FileStat.FromHandle(found).Inode == inode)
         {
             return found;
         }
@@ -35,7 +35,7 @@ internal static class CallerFile
             return 0;
         }
 
-        using var file = Libc.Open(path, Libc.OnlyLook | Libc.CloseOnExec);
-        return file.IsInvalid ? 0 : FileFacts.Of(file).Inode;
+        using var file = Libc.Open(path, Libc.PathOnly | Libc.CloseOnExec);
+        return file.IsInvalid ? 0 : FileStat.FromHandle(file).Inode;
     }
 }

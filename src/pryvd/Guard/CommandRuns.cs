@@ -8,41 +8,41 @@ namespace Pryvd.Guard;
 /// Runs short commands for daemons. They run here because the daemon's unit restricts its privileges, and its commands would
 /// inherit that. Used only by the guard's main thread.
 /// </summary>
-/// <param name="mark">Identifies this guard.</param>
-internal sealed class CommandRuns(string mark)
+/// <param name="marker">Identifies this guard.</param>
+internal sealed class CommandRuns(string marker)
 {
-    private const int Most = 1_000;
+    private const int MaxCommands = 1_000;
 
     private readonly List<CommandRun> _runs = [];
-    private long _begun;
+    private long _startedCount;
 
     public IReadOnlyList<CommandRun> All => _runs;
 
     /// <summary>Milliseconds until a command has to be killed; -1 for never.</summary>
-    public int QuietMs => _runs.Where(run => !run.IsKilled).Select(run => run.EndBootMs).DefaultIfEmpty(long.MaxValue).Min() is var end and < long.MaxValue
+    public int NextTimeoutMs => _runs.Where(run => !run.IsKilled).Select(run => run.EndBootMs).DefaultIfEmpty(long.MaxValue).Min() is var end and < long.MaxValue
         ? (int)Math.Clamp(end - BootClock.NowMs(), 0, int.MaxValue)
         : -1;
 
     /// <exception cref="GuardException">The command could not be started.</exception>
-    public void Begin(GuardCommand order, GuardCaller caller, ulong id)
+    public void Start(GuardCommand request, GuardCaller caller, ulong id)
     {
-        if (_runs.Count >= Most)
+        if (_runs.Count >= MaxCommands)
         {
-            throw new GuardException($"{Most} commands are running, which is the limit. Do checks hang, or run too often?");
+            throw new GuardException($"{MaxCommands} commands are running, which is the limit. Do checks hang, or run too often?");
         }
 
-        var line = $"{MarkedCommands.Variable}={mark}.{++_begun}";
-        var pid = Spawner.Spawn(order, order.Environment.Append(line));
+        var line = $"{MarkedCommands.Variable}={marker}.{++_startedCount}";
+        var pid = Spawner.Spawn(request, request.Environment.Append(line));
         var process = ProcessHandle.Open(pid) ?? throw new GuardException($"Process {pid} exited before it could be monitored.");
-        _runs.Add(new CommandRun(caller, id, process, line, BootClock.NowMs() + Math.Max(0, order.TimeoutMs)));
+        _runs.Add(new CommandRun(caller, id, process, line, BootClock.NowMs() + Math.Max(0, request.TimeoutMs)));
     }
 
     /// <summary>
     /// Handles the exit of a command's process. Kills its process group, so that checks do not leave processes behind.
     /// </summary>
-    public GuardReply Ended(CommandRun run)
+    public GuardReply HandleExit(CommandRun run)
     {
-        var exit = run.Process.PeekEnd();
+        var exit = run.Process.PeekExit();
         _ = Sys.Kill(-run.Process.Pid, PosixSignals.Kill);
         run.Process.Reap();
         run.Process.Dispose();
@@ -65,16 +65,16 @@ internal sealed class CommandRuns(string mark)
         foreach (var run in _runs.Where(run => run.Caller == caller && run.Id == id))
         {
             _ = Sys.Kill(-run.Process.Pid, signal);
-            MarkedCommands.Tell(line => line == run.Mark, signal);
+            MarkedCommands.Signal(line => line == run.Marker, signal);
         }
     }
 
     /// <summary>Kills the commands of a disconnected caller, or all commands if the caller is null.</summary>
     public void CancelAll(GuardCaller? caller = null) => Kill(_runs.Where(run => caller is null || run.Caller == caller));
 
-    public void KillLate()
+    public void KillTimedOut()
     {
-        if (QuietMs == 0)
+        if (NextTimeoutMs == 0)
         {
             var now = BootClock.NowMs();
             Kill(_runs.Where(run => run.EndBootMs <= now));
@@ -82,7 +82,7 @@ internal sealed class CommandRuns(string mark)
     }
 
     /// <summary>Kills the commands that an earlier guard had started, because nothing limits their time any more.</summary>
-    public void KillFormer() => MarkedCommands.Kill(line => line.StartsWith($"{MarkedCommands.Variable}={mark}.", StringComparison.Ordinal));
+    public void KillOrphans() => MarkedCommands.Kill(line => line.StartsWith($"{MarkedCommands.Variable}={marker}.", StringComparison.Ordinal));
 
     // A single scan of the process table covers all commands, including processes that left their group.
     private void Kill(IEnumerable<CommandRun> some)
@@ -96,8 +96,8 @@ internal sealed class CommandRuns(string mark)
 
         if (runs.Count > 0)
         {
-            var marks = runs.Select(run => run.Mark).ToHashSet();
-            _ = MarkedCommands.Kill(marks.Contains);
+            var markers = runs.Select(run => run.Marker).ToHashSet();
+            _ = MarkedCommands.Kill(markers.Contains);
         }
     }
 }
@@ -105,8 +105,8 @@ internal sealed class CommandRuns(string mark)
 /// <summary>A running short command.</summary>
 /// <param name="caller">The connection that requested it. The command is killed when the connection closes.</param>
 /// <param name="id">The request id.</param>
-/// <param name="mark">The environment variable that marks every process that the command starts.</param>
-internal sealed class CommandRun(GuardCaller caller, ulong id, ProcessHandle process, string mark, long endBootMs)
+/// <param name="marker">The environment variable that marks every process that the command starts.</param>
+internal sealed class CommandRun(GuardCaller caller, ulong id, ProcessHandle process, string marker, long endBootMs)
 {
     public GuardCaller Caller => caller;
 
@@ -114,7 +114,7 @@ internal sealed class CommandRun(GuardCaller caller, ulong id, ProcessHandle pro
 
     public ProcessHandle Process => process;
 
-    public string Mark => mark;
+    public string Marker => marker;
 
     /// <summary>Deadline at which the command is killed.</summary>
     public long EndBootMs => endBootMs;

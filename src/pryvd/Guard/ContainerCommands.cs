@@ -8,42 +8,42 @@ namespace Pryvd.Guard;
 /// Runs short commands in containers for daemons. Each command has its own thread, because a container engine may be slow or hang
 /// and must not block the guard. Used only by the guard's main thread.
 /// </summary>
-/// <param name="mark">Identifies this guard.</param>
+/// <param name="marker">Identifies this guard.</param>
 /// <param name="inbox">The main thread's inbox.</param>
-internal sealed class ContainerCommands(string mark, Inbox inbox)
+internal sealed class ContainerCommands(string marker, Inbox inbox)
 {
-    private const int Most = 200;
+    private const int MaxCommands = 200;
 
     /// <summary>
     /// Maximum number of unanswered commands per container. It lets a hook undo an earlier hook that got no answer, but stops
     /// repeated checks from piling up.
     /// </summary>
-    internal const int MostDoubtful = 3;
+    internal const int MaxInDoubt = 3;
     private const int StackBytes = 256 << 10;
 
     private readonly List<(GuardCaller Caller, ulong Id, ContainerCommand Command)> _running = [];
 
     // Commands whose caller has been answered, but which the engine may still have queued.
-    private readonly List<ContainerCommand> _doubtful = [];
-    private long _begun;
+    private readonly List<ContainerCommand> _inDoubt = [];
+    private long _startedCount;
 
     /// <summary>Sends the answer to a request.</summary>
     public Action<GuardCaller, GuardReply> Answer { get; set; } = (_, _) => { };
 
     /// <exception cref="GuardException">The command could not be started.</exception>
-    public void Begin(GuardCommand order, Container container, GuardCaller caller, ulong id)
+    public void Start(GuardCommand request, Container container, GuardCaller caller, ulong id)
     {
-        if (_doubtful.Count(former => former.Place == container.Name) >= MostDoubtful)
+        if (_inDoubt.Count(earlier => earlier.ContainerName == container.Name) >= MaxInDoubt)
         {
-            throw new EngineSilenceException($"The container engine at {container.Engine.Path} has not answered earlier commands. Check its service: systemctl status docker podman.");
+            throw new EngineUnresponsiveException($"The container engine at {container.Engine.Path} has not answered earlier commands. Check its service: systemctl status docker podman.");
         }
 
-        if (_running.Count >= Most)
+        if (_running.Count >= MaxCommands)
         {
-            throw new GuardException($"{Most} commands are running in containers, which is the limit. Do checks hang, or run too often?");
+            throw new GuardException($"{MaxCommands} commands are running in containers, which is the limit. Do checks hang, or run too often?");
         }
 
-        var command = new ContainerCommand(container, order, $"{MarkedCommands.Variable}={mark}.inside.{++_begun}");
+        var command = new ContainerCommand(container, request, $"{MarkedCommands.Variable}={marker}.inside.{++_startedCount}");
         _running.Add((caller, id, command));
         new Thread(() => Run(command, caller, id), StackBytes) { Name = container.Name, IsBackground = true }.Start();
     }
@@ -54,7 +54,7 @@ internal sealed class ContainerCommands(string mark, Inbox inbox)
     {
         if (Find(caller, id) is { } command)
         {
-            MarkedCommands.Tell(line => line == command.Mark, signal);
+            MarkedCommands.Signal(line => line == command.Marker, signal);
         }
     }
 
@@ -66,27 +66,27 @@ internal sealed class ContainerCommands(string mark, Inbox inbox)
     /// <summary>Kills the commands of a disconnected caller, or all commands if the caller is null.</summary>
     public void CancelAll(GuardCaller? caller = null) => Cancel(running => caller is null || running.Caller == caller);
 
-    private void Cancel(Func<(GuardCaller Caller, ulong Id, ContainerCommand Command), bool> isMeant)
+    private void Cancel(Func<(GuardCaller Caller, ulong Id, ContainerCommand Command), bool> matches)
     {
-        var marks = _running.Where(isMeant).Select(running => running.Command.Mark).ToHashSet();
-        foreach (var (_, _, command) in _running.Where(running => marks.Contains(running.Command.Mark)))
+        var markers = _running.Where(matches).Select(running => running.Command.Marker).ToHashSet();
+        foreach (var (_, _, command) in _running.Where(running => markers.Contains(running.Command.Marker)))
         {
             command.Cancel();
         }
 
-        _ = marks.Count > 0 && MarkedCommands.Kill(marks.Contains);
+        _ = markers.Count > 0 && MarkedCommands.Kill(markers.Contains);
     }
 
     private void Run(ContainerCommand command, GuardCaller caller, ulong id)
     {
         var reply = ReplyOf(command);
         reply.Id = id;
-        inbox.Do(() =>
+        inbox.Invoke(() =>
         {
             _running.RemoveAll(running => running.Command == command);
             if (command.IsInDoubt)
             {
-                _doubtful.Add(command);
+                _inDoubt.Add(command);
             }
 
             Answer(caller, reply);
@@ -94,7 +94,7 @@ internal sealed class ContainerCommands(string mark, Inbox inbox)
         if (command.IsInDoubt)
         {
             command.Finish();
-            inbox.Do(() => _doubtful.Remove(command));
+            inbox.Invoke(() => _inDoubt.Remove(command));
         }
     }
 
@@ -110,9 +110,9 @@ internal sealed class ContainerCommands(string mark, Inbox inbox)
 
             return new GuardReply { CommandEnded = end };
         }
-        catch (GuardException refusal)
+        catch (GuardException rejection)
         {
-            return new GuardReply { Refusal = GuardRefusals.Of(refusal) };
+            return new GuardReply { Refusal = GuardRejections.ToProto(rejection) };
         }
     }
 }

@@ -12,19 +12,19 @@ internal sealed class DeathWatch : IDisposable
     private const string Script = "k=; while read -r l; do k=$l; done; [ -z \"$k\" ] || kill -s KILL -- $k";
 
     private readonly SortedSet<int> _groups = [];
-    private LastWill? _shell;
+    private CleanupShell? _shell;
 
     /// <summary>The helper shell, or null while there is nothing to watch. It exits early only if it is killed.</summary>
     public ProcessHandle? Process => _shell?.Process;
 
     /// <summary>Starts the shell if it is not running.</summary>
     /// <exception cref="GuardException">The shell cannot be started.</exception>
-    public void Ready() => _shell ??= Start();
+    public void EnsureStarted() => _shell ??= Start();
 
     public void Add(int group)
     {
         _groups.Add(group);
-        Tell();
+        SendGroups();
     }
 
     /// <summary>Must be called before the group's leader is reaped, so that its number cannot refer to another group.</summary>
@@ -32,7 +32,7 @@ internal sealed class DeathWatch : IDisposable
     {
         if (_groups.Remove(group))
         {
-            Tell();
+            SendGroups();
         }
     }
 
@@ -41,8 +41,8 @@ internal sealed class DeathWatch : IDisposable
     {
         Process?.Reap();
         Dispose();
-        Ready();
-        Tell();
+        EnsureStarted();
+        SendGroups();
     }
 
     /// <summary>Makes the shell kill the remaining groups. In an orderly shutdown the guard has already stopped them.</summary>
@@ -52,11 +52,11 @@ internal sealed class DeathWatch : IDisposable
         _shell = null;
     }
 
-    private static LastWill Start()
+    private static CleanupShell Start()
     {
         try
         {
-            return LastWill.Start(Script, "pryvd-guard-death-watch");
+            return CleanupShell.Start(Script, "pryvd-guard-death-watch");
         }
         catch (GuardException failure)
         {
@@ -64,5 +64,5 @@ internal sealed class DeathWatch : IDisposable
         }
     }
 
-    private void Tell() => _shell?.Write(string.Join(' ', _groups.Select(g => (-g).ToString(CultureInfo.InvariantCulture))));
+    private void SendGroups() => _shell?.Write(string.Join(' ', _groups.Select(g => (-g).ToString(CultureInfo.InvariantCulture))));
 }

@@ -15,7 +15,7 @@ internal sealed class Fence : IDisposable
     private const int AbsoluteTime = 1;
     private const long RetryMs = 1_000;
 
-    private readonly Lock _turn = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<RunKey, Entry> _entries = [];
     private readonly Action<RunKey, FenceCause> _killed;
     private readonly int _timer;
@@ -26,7 +26,7 @@ internal sealed class Fence : IDisposable
     public Fence(Action<RunKey, FenceCause> killed)
     {
         _killed = killed;
-        _timer = Sys.Timer(BootClock.Number, TimerFlags);
+        _timer = Sys.Timer(BootClock.ClockId, TimerFlags);
         if (_timer < 0)
         {
             throw new GuardException($"A timer could not be created: {Sys.LastError()}.");
@@ -39,7 +39,7 @@ internal sealed class Fence : IDisposable
     /// <summary>Watches the group until <see cref="Remove"/>, which must be called before the group's number can be reused.</summary>
     public void Add(RunKey run, int group, long? leaseEndBootMs)
     {
-        lock (_turn)
+        lock (_lock)
         {
             _entries[run] = new Entry(group) { LeaseEnd = leaseEndBootMs };
             Arm();
@@ -49,7 +49,7 @@ internal sealed class Fence : IDisposable
     /// <summary>Sets the time at which the lease expires.</summary>
     public void SetLease(RunKey run, long leaseEndBootMs)
     {
-        lock (_turn)
+        lock (_lock)
         {
             if (_entries.TryGetValue(run, out var entry))
             {
@@ -62,7 +62,7 @@ internal sealed class Fence : IDisposable
     /// <summary>Kills the group at this time at the latest.</summary>
     public void LimitGrace(RunKey run, long endBootMs)
     {
-        lock (_turn)
+        lock (_lock)
         {
             if (_entries.TryGetValue(run, out var entry))
             {
@@ -75,7 +75,7 @@ internal sealed class Fence : IDisposable
     /// <summary>Whether the fence has killed the run's group, for either deadline.</summary>
     public bool HasKilled(RunKey run)
     {
-        lock (_turn)
+        lock (_lock)
         {
             return _entries.GetValueOrDefault(run) is { Killed: not FenceCause.None };
         }
@@ -84,7 +84,7 @@ internal sealed class Fence : IDisposable
     /// <summary>Stops watching the run; returns why the fence killed it, if it did.</summary>
     public FenceCause Remove(RunKey run)
     {
-        lock (_turn)
+        lock (_lock)
         {
             return _entries.Remove(run, out var entry) ? entry.Killed : FenceCause.None;
         }
@@ -92,7 +92,7 @@ internal sealed class Fence : IDisposable
 
     public void Dispose()
     {
-        lock (_turn)
+        lock (_lock)
         {
             _isClosed = true;
             SetTimer(0);
@@ -104,13 +104,13 @@ internal sealed class Fence : IDisposable
 
     private void Run()
     {
-        Sys.PollItem[] items = [new() { Descriptor = _timer, Wanted = Sys.Readable }];
+        Sys.PollItem[] items = [new() { Descriptor = _timer, Events = Sys.Readable }];
         var count = new byte[sizeof(ulong)];
         while (true)
         {
             _ = Sys.Poll(items, 1, -1);
             _ = Sys.Read(_timer, count, count.Length);
-            lock (_turn)
+            lock (_lock)
             {
                 if (_isClosed)
                 {

@@ -8,7 +8,7 @@ namespace Pryvd.Guard;
 internal sealed record GuardFolder(string Path)
 {
     private const string Supervised = "supervised";
-    private const int MostPidBytes = 20;
+    private const int MaxPidBytes = 20;
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     public string LockPath => System.IO.Path.Combine(Path, "lock");
@@ -24,19 +24,19 @@ internal sealed record GuardFolder(string Path)
 
     private string PipesPath => System.IO.Path.Combine(Path, "pipes");
 
-    private string MarkPath => System.IO.Path.Combine(Path, "mark");
+    private string MarkerPath => System.IO.Path.Combine(Path, "mark");
 
     public static GuardFolder In(string dataFolder) => new(System.IO.Path.Combine(System.IO.Path.GetFullPath(dataFolder), "guard"));
 
     private string ContainersPath => System.IO.Path.Combine(Path, "containers");
 
-    private string HeldPath => System.IO.Path.Combine(Path, "held");
+    private string FrozenPath => System.IO.Path.Combine(Path, "held");
 
     private string UnitsPath => System.IO.Path.Combine(Path, "units");
 
     public void Create()
     {
-        foreach (var folder in (string[])[Path, RunsPath, PipesPath, UnitsPath, ContainersPath, HeldPath])
+        foreach (var folder in (string[])[Path, RunsPath, PipesPath, UnitsPath, ContainersPath, FrozenPath])
         {
             Directory.CreateDirectory(folder, OwnerOnly);
         }
@@ -54,9 +54,9 @@ internal sealed record GuardFolder(string Path)
     public IEnumerable<string> EnvironmentFiles() => Directory.EnumerateFiles(UnitsPath);
 
     /// <summary>The file that lists the frozen processes of an instance, one per line.</summary>
-    public string HeldFileOf(RunKey instance) => System.IO.Path.Combine(HeldPath, instance.FileName);
+    public string FrozenFileOf(RunKey instance) => System.IO.Path.Combine(FrozenPath, instance.FileName);
 
-    public IEnumerable<string> HeldFiles() => Directory.EnumerateFiles(HeldPath);
+    public IEnumerable<string> FrozenFiles() => Directory.EnumerateFiles(FrozenPath);
 
     public IEnumerable<string> RunFiles() => Directory.EnumerateFiles(RunsPath);
 
@@ -74,7 +74,7 @@ internal sealed record GuardFolder(string Path)
     private string[] AddressLines() => File.Exists(AddressPath) ? File.ReadAllLines(AddressPath) : [];
 
     /// <summary>The pid of the guard that holds or last held this folder's lock. Empty if there never was one.</summary>
-    public string Holder()
+    public string LockHolderPid()
     {
         // A FileStream would try to take its own lock on the file, which fails while the guard holds it.
         var file = Sys.Open(LockPath, Sys.ReadOnly | Sys.CloseOnExec, 0);
@@ -83,22 +83,22 @@ internal sealed record GuardFolder(string Path)
             return "";
         }
 
-        var pid = new byte[MostPidBytes];
+        var pid = new byte[MaxPidBytes];
         var length = Sys.Read(file, pid, pid.Length);
         _ = Sys.Close(file);
         return Encoding.ASCII.GetString(pid, 0, (int)Math.Max(0, length)).Trim();
     }
 
     /// <summary>A random id that distinguishes this guard's processes from those of other guards on the machine.</summary>
-    public string Mark()
+    public string GetOrCreateMarker()
     {
-        if (File.Exists(MarkPath) && File.ReadAllText(MarkPath).Trim() is { Length: > 0 } mark)
+        if (File.Exists(MarkerPath) && File.ReadAllText(MarkerPath).Trim() is { Length: > 0 } marker)
         {
-            return mark;
+            return marker;
         }
 
-        var made = Guid.NewGuid().ToString("N")[..12];
-        File.WriteAllText(MarkPath, made + "\n", Encoding.ASCII);
-        return made;
+        var created = Guid.NewGuid().ToString("N")[..12];
+        File.WriteAllText(MarkerPath, created + "\n", Encoding.ASCII);
+        return created;
     }
 }

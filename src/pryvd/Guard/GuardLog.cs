@@ -10,17 +10,17 @@ namespace Pryvd.Guard;
 /// </summary>
 internal sealed class GuardLog : IDisposable
 {
-    private const long MostBytes = 1 << 20;
-    private const int MostWaiting = 1_000;
-    private const int FailurePauseMs = 100;
-    private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(1);
+    private const long MaxFileBytes = 1 << 20;
+    private const int MaxQueuedLines = 1_000;
+    private const int FailureDelayMs = 100;
+    private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(1);
 
     private readonly string _path;
     private readonly TimeProvider _time;
-    private readonly Queue<string> _waiting = new();
+    private readonly Queue<string> _queue = new();
     private readonly Thread _thread;
-    private int _missing;
-    private bool _isOver;
+    private int _dropped;
+    private bool _isDisposed;
 
     public GuardLog(string path, TimeProvider time)
     {
@@ -30,19 +30,19 @@ internal sealed class GuardLog : IDisposable
     }
 
     /// <summary>Callable from any thread; never waits for the disk.</summary>
-    public void Say(string what)
+    public void Log(string message)
     {
         var now = _time.GetUtcNow().ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
-        lock (_waiting)
+        lock (_queue)
         {
-            if (_waiting.Count >= MostWaiting)
+            if (_queue.Count >= MaxQueuedLines)
             {
-                _missing++;
+                _dropped++;
                 return;
             }
 
-            _waiting.Enqueue($"{now} {what}\n");
-            Monitor.Pulse(_waiting);
+            _queue.Enqueue($"{now} {message}\n");
+            Monitor.Pulse(_queue);
         }
     }
 
@@ -50,7 +50,7 @@ internal sealed class GuardLog : IDisposable
     /// Runs work whose failure must not end the thread, because the guard is the parent of all instances. A failure is logged and
     /// followed by a short delay, so that a repeating failure does not flood the log.
     /// </summary>
-    public void GoOnAfter(string what, Action work)
+    public void RunGuarded(string what, Action work)
     {
         try
         {
@@ -58,21 +58,21 @@ internal sealed class GuardLog : IDisposable
         }
         catch (Exception failure)
         {
-            Say($"{what} failed; the guard continues: {failure}");
-            _ = Sys.Poll([], 0, FailurePauseMs);
+            Log($"{what} failed; the guard continues: {failure}");
+            _ = Sys.Poll([], 0, FailureDelayMs);
         }
     }
 
     /// <summary>Waits until all lines are written, or until the flush timeout.</summary>
     public void Dispose()
     {
-        lock (_waiting)
+        lock (_queue)
         {
-            _isOver = true;
-            Monitor.Pulse(_waiting);
+            _isDisposed = true;
+            Monitor.Pulse(_queue);
         }
 
-        _ = _thread.Join(Farewell);
+        _ = _thread.Join(FlushTimeout);
     }
 
     private void Run()
@@ -88,16 +88,16 @@ internal sealed class GuardLog : IDisposable
     /// </summary>
     private string Take()
     {
-        lock (_waiting)
+        lock (_queue)
         {
-            while (_waiting.Count == 0 && !_isOver)
+            while (_queue.Count == 0 && !_isDisposed)
             {
-                Monitor.Wait(_waiting);
+                Monitor.Wait(_queue);
             }
 
-            var lines = string.Concat(_waiting) + (_missing > 0 ? $"{_missing} lines are missing here: the disk was blocked for too long\n" : "");
-            _waiting.Clear();
-            _missing = 0;
+            var lines = string.Concat(_queue) + (_dropped > 0 ? $"{_dropped} lines are missing here: the disk was blocked for too long\n" : "");
+            _queue.Clear();
+            _dropped = 0;
             return lines;
         }
     }
@@ -106,7 +106,7 @@ internal sealed class GuardLog : IDisposable
     {
         try
         {
-            if (new FileInfo(_path) is { Exists: true, Length: > MostBytes })
+            if (new FileInfo(_path) is { Exists: true, Length: > MaxFileBytes })
             {
                 File.Move(_path, _path + ".old", overwrite: true);
             }

@@ -21,79 +21,79 @@ internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs r
     public void Stop()
     {
         _isStopping = true;
-        stop.Ring();
+        stop.Signal();
     }
 
     public void Run()
     {
         while (!_isStopping)
         {
-            Turn();
+            PollOnce();
         }
 
         // Wait for leased units that are still starting, so that they are stopped with the others.
-        for (var end = BootClock.NowMs() + (long)StopMargin.TotalMilliseconds; runs.BeginsLeased && BootClock.NowMs() < end;)
+        for (var end = BootClock.NowMs() + (long)StopMargin.TotalMilliseconds; runs.IsStartingLeasedUnit && BootClock.NowMs() < end;)
         {
-            Turn();
+            PollOnce();
         }
 
-        var ending = Ending();
-        foreach (var run in ending)
+        var stopping = RunsToStop();
+        foreach (var run in stopping)
         {
-            runs.Stop(run.Key, run.Ending.Signal, run.Ending.GraceMs);
+            runs.Stop(run.Key, run.StopPolicy.Signal, run.StopPolicy.GraceMs);
         }
 
-        if (ending.Count > 0)
+        if (stopping.Count > 0)
         {
-            Readiness.Extend(log, TimeSpan.FromMilliseconds(ending.Max(run => run.Ending.GraceMs)) + StopMargin);
+            Readiness.Extend(log, TimeSpan.FromMilliseconds(stopping.Max(run => run.StopPolicy.GraceMs)) + StopMargin);
         }
 
         // Do not wait for systemd to report the exit of units, since its bus may already be gone during a shutdown.
-        while (ending.Any(run => run is { IsAlive: true, Process: not null }))
+        while (stopping.Any(run => run is { IsAlive: true, Process: not null }))
         {
-            Turn();
+            PollOnce();
         }
     }
 
     /// <summary>
     /// Returns the runs that stop with this guard: all of them if the machine is shutting down, otherwise the leased ones.
     /// </summary>
-    private List<Run> Ending()
+    private List<Run> RunsToStop()
     {
-        var isMachineEnding = MachineState.IsEnding();
-        if (isMachineEnding)
+        var isShuttingDown = MachineState.IsShuttingDown();
+        if (isShuttingDown)
         {
-            log.Say("the machine is shutting down: stopping all runs");
+            log.Log("the machine is shutting down: stopping all runs");
         }
 
-        return [.. runs.Alive.Where(run => run.Process is not null && (run.IsLeased || isMachineEnding))];
+        return [.. runs.Alive.Where(run => run.Process is not null && (run.IsLeased || isShuttingDown))];
     }
 
     // -1 means no timeout, and is the largest value when compared as unsigned.
-    private int QuietMs => (int)Math.Min((uint)runs.QuietMs, (uint)commands.QuietMs);
+    private int PollTimeoutMs => (int)Math.Min((uint)runs.NextTimeoutMs, (uint)commands.NextTimeoutMs);
 
-    private void Turn()
+    private void PollOnce()
     {
         Collect();
         var items = _items.ToArray();
-        if (Sys.Poll(items, (nuint)items.Length, QuietMs) < 0 && Marshal.GetLastPInvokeError() != Sys.Interrupted)
+        if (Sys.Poll(items, (nuint)items.Length, PollTimeoutMs) < 0 && Marshal.GetLastPInvokeError() != Sys.Interrupted)
         {
             throw new GuardException($"The guard cannot wait for its processes: {Sys.LastError()}.");
         }
 
         for (var i = 0; i < items.Length; i++)
         {
-            if (items[i].Seen != 0)
+            if (items[i].ReturnedEvents != 0)
             {
-                var (action, seen) = (_actions[i], items[i].Seen);
-                log.GoOnAfter("handling a request or a process exit", () => action(seen));
+                var (action, events) = (_actions[i], items[i].ReturnedEvents);
+                log.RunGuarded("handling a request or a process exit", () => action(events));
             }
         }
 
-        log.GoOnAfter("killing timed-out commands", commands.KillLate);
-        log.GoOnAfter("handling the remaining processes of runs", runs.SeeToStops);
-        log.GoOnAfter("killing stray processes", runs.KillStrays);
-        log.GoOnAfter("recording runs", runs.SaveUnsaved);
+        log.RunGuarded("killing timed-out commands", commands.KillTimedOut);
+        log.RunGuarded("handling the remaining processes of runs", runs.ProcessStops);
+        log.RunGuarded("killing stray processes", runs.KillStrays);
+        log.RunGuarded("recording runs", runs.SaveUnsaved);
     }
 
     private void Collect()
@@ -101,11 +101,11 @@ internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs r
         _items.Clear();
         _actions.Clear();
         On(stop.Descriptor, Sys.Readable, _ => stop.Clear());
-        On(runs.Inbox.Descriptor, Sys.Readable, _ => runs.Inbox.Empty());
+        On(runs.Inbox.Descriptor, Sys.Readable, _ => runs.Inbox.Drain());
         On(socket.Descriptor, Sys.Readable, _ => Accept());
         foreach (var caller in callers.All)
         {
-            On(caller.Descriptor, (short)(Sys.Readable | (caller.HasMore ? Sys.Writable : 0)), seen => Serve(caller, seen));
+            On(caller.Descriptor, (short)(Sys.Readable | (caller.HasMore ? Sys.Writable : 0)), events => Serve(caller, events));
         }
 
         foreach (var run in runs.Alive)
@@ -118,7 +118,7 @@ internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs r
 
         foreach (var command in commands.All)
         {
-            On(command.Process.Descriptor, Sys.Readable, _ => callers.Answer(command.Caller, commands.Ended(command)));
+            On(command.Process.Descriptor, Sys.Readable, _ => callers.Answer(command.Caller, commands.HandleExit(command)));
         }
 
         if (deathWatch.Process is { } shell)
@@ -129,7 +129,7 @@ internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs r
 
     private void On(int descriptor, short wanted, Action<short> action)
     {
-        _items.Add(new Sys.PollItem { Descriptor = descriptor, Wanted = wanted });
+        _items.Add(new Sys.PollItem { Descriptor = descriptor, Events = wanted });
         _actions.Add(action);
     }
 
@@ -141,14 +141,14 @@ internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs r
         }
     }
 
-    private void Serve(GuardCaller caller, short seen)
+    private void Serve(GuardCaller caller, short events)
     {
-        if ((seen & Sys.Writable) != 0 && callers.All.Contains(caller))
+        if ((events & Sys.Writable) != 0 && callers.All.Contains(caller))
         {
             callers.Flush(caller);
         }
 
-        if ((seen & ~Sys.Writable) != 0 && callers.All.Contains(caller))
+        if ((events & ~Sys.Writable) != 0 && callers.All.Contains(caller))
         {
             callers.Serve(caller);
         }
@@ -156,7 +156,7 @@ internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs r
 
     private void RestartDeathWatch()
     {
-        log.Say("the shell that kills leased instances when the guard dies was killed; starting a new one");
+        log.Log("the shell that kills leased instances when the guard dies was killed; starting a new one");
         deathWatch.Restart();
     }
 }

@@ -17,8 +17,8 @@ public static class GuardProcess
     /// <summary>A detached guard prints this when it is ready.</summary>
     public const string Ready = "ready";
 
-    private const int LockPatienceMs = 2_000;
-    private const int LockPaceMs = 20;
+    private const int LockTimeoutMs = 2_000;
+    private const int LockRetryIntervalMs = 20;
     private const uint FileModeMask = 0b000_010_010;
 
     /// <summary>Runs until it is told to stop; returns the exit code.</summary>
@@ -40,37 +40,37 @@ public static class GuardProcess
     private static void Serve(GuardFolder folder, GuardOptions options)
     {
         folder.Create();
-        using var held = Take(folder);
+        using var folderLock = AcquireLock(folder);
         _ = Sys.FileModeMask(FileModeMask);
         using var log = new GuardLog(folder.LogPath, TimeProvider.System);
-        ExceptionHandling.SetUnhandledExceptionHandler(failure => Outlives(log, failure));
-        using var fence = new Fence((run, cause) => log.Say($"{run} is killed: {Reason(cause)}"));
+        ExceptionHandling.SetUnhandledExceptionHandler(failure => CanSurvive(log, failure));
+        using var fence = new Fence((run, cause) => log.Log($"{run} is killed: {Reason(cause)}"));
         using var deathWatch = new DeathWatch();
         using var output = new OutputPump(TimeProvider.System, log);
-        log.GoOnAfter("thawing processes that a previous guard froze", () => Hold.LetFormerGo(folder.HeldFiles()));
+        log.RunGuarded("thawing processes that a previous guard froze", () => ProcessFreezer.ThawOrphans(folder.FrozenFiles()));
         var runs = new Runs(folder, fence, deathWatch, output, log);
-        new Adoption(folder, runs, log).Run();
-        var commands = new CommandRuns(folder.Mark());
-        commands.KillFormer();
-        var inside = new ContainerCommands(folder.Mark(), runs.Inbox);
-        var holds = new Holds(folder, runs, runs.Inbox, log);
+        new RunAdopter(folder, runs, log).Run();
+        var commands = new CommandRuns(folder.GetOrCreateMarker());
+        commands.KillOrphans();
+        var containerCommands = new ContainerCommands(folder.GetOrCreateMarker(), runs.Inbox);
+        var holds = new InstanceFreezer(folder, runs, runs.Inbox, log);
 
         var path = Path.GetFullPath(options.Socket ?? folder.DefaultSocket);
         using var socket = GuardSocket.Listen(path);
         folder.Announce(path, isSupervised: !options.Detach);
-        using var callers = new GuardCallers(new GuardCalls(runs, commands, inside, holds, Release, log), gone => CancelAll(commands, inside, holds, gone), log);
-        (inside.Answer, holds.Answer, runs.Answer) = (callers.Answer, callers.Answer, callers.Answer);
-        (runs.Ended, runs.Changed) = (callers.TellEnd, callers.TellChange);
+        using var callers = new GuardCallers(new GuardCalls(runs, commands, containerCommands, holds, Release, log), disconnected => CancelAll(commands, containerCommands, holds, disconnected), log);
+        (containerCommands.Answer, holds.Answer, runs.Answer) = (callers.Answer, callers.Answer, callers.Answer);
+        (runs.Ended, runs.Changed) = (callers.NotifyEnded, callers.NotifyChanged);
         using var stop = new WakeUp();
         var loop = new GuardLoop(socket, callers, runs, commands, deathWatch, stop, log);
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => Stop(signal, loop));
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => Stop(signal, loop));
         using var hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal => signal.Cancel = true);
-        log.Say($"the guard is running: pid {Environment.ProcessId}, release {Release}, socket {path}");
-        Readiness.Tell(log);
+        log.Log($"the guard is running: pid {Environment.ProcessId}, release {Release}, socket {path}");
+        Readiness.NotifyReady(log);
         if (options.Detach)
         {
-            LetGoOfStreams();
+            Detach();
         }
 
         try
@@ -79,48 +79,48 @@ public static class GuardProcess
         }
         catch (Exception failure)
         {
-            log.Say($"the guard is exiting: {failure}");
+            log.Log($"the guard is exiting: {failure}");
             throw;
         }
         finally
         {
-            CancelAll(commands, inside, holds, null);
+            CancelAll(commands, containerCommands, holds, null);
 
             // Leased runs remain only if the guard itself failed, for example because it could not restart the death watch.
             runs.KillLeased();
         }
 
-        log.Say("the guard stops");
+        log.Log("the guard stops");
     }
 
     /// <summary>
     /// An unhandled exception ends only its thread, not the parent of all instances. The fence's thread is an exception, because
     /// leases cannot be enforced without it.
     /// </summary>
-    private static bool Outlives(GuardLog log, Exception failure)
+    private static bool CanSurvive(GuardLog log, Exception failure)
     {
-        var isOutlived = Thread.CurrentThread.Name is { } name && name != Fence.ThreadName;
-        log.Say($"the thread '{Thread.CurrentThread.Name}' failed, {(isOutlived ? "and the guard continues" : "and the guard exits")}: {failure}");
-        return isOutlived;
+        var canSurvive = Thread.CurrentThread.Name is { } name && name != Fence.ThreadName;
+        log.Log($"the thread '{Thread.CurrentThread.Name}' failed, {(canSurvive ? "and the guard continues" : "and the guard exits")}: {failure}");
+        return canSurvive;
     }
 
-    private static void CancelAll(CommandRuns commands, ContainerCommands inside, Holds holds, GuardCaller? caller)
+    private static void CancelAll(CommandRuns commands, ContainerCommands containerCommands, InstanceFreezer holds, GuardCaller? caller)
     {
         holds.EndAll(caller);
         commands.CancelAll(caller);
-        inside.CancelAll(caller);
+        containerCommands.CancelAll(caller);
     }
 
     // Retries briefly, because an exiting guard closes its connections before it releases the lock, and the daemon starts the
     // next guard at once.
-    private static LockFile Take(GuardFolder folder)
+    private static LockFile AcquireLock(GuardFolder folder)
     {
-        var deadline = BootClock.NowMs() + LockPatienceMs;
+        var deadline = BootClock.NowMs() + LockTimeoutMs;
         while (true)
         {
-            if (LockFile.TryTake(folder.LockPath, out var holder) is { } held)
+            if (LockFile.TryAcquire(folder.LockPath, out var holder) is { } folderLock)
             {
-                return held;
+                return folderLock;
             }
 
             if (BootClock.NowMs() > deadline)
@@ -128,7 +128,7 @@ public static class GuardProcess
                 throw new GuardException($"another guard (pid {holder}) already serves {folder.Path}.");
             }
 
-            _ = Sys.Poll([], 0, LockPaceMs);
+            _ = Sys.Poll([], 0, LockRetryIntervalMs);
         }
     }
 
@@ -143,7 +143,7 @@ public static class GuardProcess
         loop.Stop();
     }
 
-    private static void LetGoOfStreams()
+    private static void Detach()
     {
         Console.Out.WriteLine(Ready);
         _ = Sys.NewSession();

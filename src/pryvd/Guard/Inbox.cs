@@ -6,21 +6,21 @@ namespace Pryvd.Guard;
 internal sealed class Inbox : IDisposable
 {
     private readonly Lock _gate = new();
-    private readonly Queue<Action> _orders = new();
+    private readonly Queue<Action> _actions = new();
     private readonly WakeUp _wake = new();
 
     /// <summary>Becomes readable when an action is queued.</summary>
     public int Descriptor => _wake.Descriptor;
 
     /// <summary>Runs the action on the main thread and waits for it to complete.</summary>
-    public void Do(Action order)
+    public void Invoke(Action action)
     {
         using var done = new ManualResetEventSlim();
-        Leave(() =>
+        Post(() =>
         {
             try
             {
-                order();
+                action();
             }
             finally
             {
@@ -31,23 +31,23 @@ internal sealed class Inbox : IDisposable
     }
 
     /// <summary>Queues the action without waiting for it.</summary>
-    public void Leave(Action order)
+    public void Post(Action action)
     {
         lock (_gate)
         {
-            _orders.Enqueue(order);
+            _actions.Enqueue(action);
         }
 
-        _wake.Ring();
+        _wake.Signal();
     }
 
     /// <summary>Runs all queued actions. Must be called on the main thread.</summary>
-    public void Empty()
+    public void Drain()
     {
         _wake.Clear();
-        while (Next() is { } order)
+        while (Next() is { } action)
         {
-            order();
+            action();
         }
     }
 
@@ -57,7 +57,7 @@ internal sealed class Inbox : IDisposable
     {
         lock (_gate)
         {
-            return _orders.TryDequeue(out var order) ? order : null;
+            return _actions.TryDequeue(out var action) ? action : null;
         }
     }
 }

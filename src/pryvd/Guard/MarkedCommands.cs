@@ -10,7 +10,7 @@ internal static class MarkedCommands
 {
     public const string Variable = "PRYVD_COMMAND";
 
-    private const int MostSweeps = 10;
+    private const int MaxSweeps = 10;
 
     /// <param name="isOurs">Tests the marker, given as NAME=VALUE.</param>
     /// <returns>Whether any process was found.</returns>
@@ -18,7 +18,7 @@ internal static class MarkedCommands
     {
         // Repeat the scan, because a process may fork while it is being killed.
         var sweep = 0;
-        for (; sweep < MostSweeps && ProcessTable.WithVariable(Variable, isOurs).ToList() is { Count: > 0 } found; sweep++)
+        for (; sweep < MaxSweeps && ProcessTable.WithVariable(Variable, isOurs).ToList() is { Count: > 0 } found; sweep++)
         {
             found.ForEach(process => Sys.Kill(process.Pid, PosixSignals.Kill));
         }
@@ -27,12 +27,12 @@ internal static class MarkedCommands
     }
 
     /// <summary>Sends the signal to each process once, followed by SIGCONT so that a stopped process receives it.</summary>
-    public static void Tell(Func<string, bool> isOurs, int signal)
+    public static void Signal(Func<string, bool> isOurs, int signal)
     {
         foreach (var (pid, _) in ProcessTable.WithVariable(Variable, isOurs))
         {
             _ = Sys.Kill(pid, signal);
-            _ = Sys.Kill(pid, PosixSignals.GoOn);
+            _ = Sys.Kill(pid, PosixSignals.Continue);
         }
     }
 }

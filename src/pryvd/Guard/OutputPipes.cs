@@ -31,8 +31,8 @@ internal sealed class OutputPipes : IDisposable
         var pipes = new OutputPipes(path);
         try
         {
-            pipes.Output = Make(path + ".out");
-            pipes.Error = Make(path + ".err");
+            pipes.Output = CreatePipe(path + ".out");
+            pipes.Error = CreatePipe(path + ".err");
             pipes.OutputEnd = Open(path + ".out", Sys.ReadWrite);
             pipes.ErrorEnd = Open(path + ".err", Sys.ReadWrite);
             return pipes;
@@ -51,7 +51,7 @@ internal sealed class OutputPipes : IDisposable
             : null;
 
     /// <summary>Changes the owner, so that the user can reopen the pipes as /dev/stdout and /dev/stderr.</summary>
-    public void GiveTo(SystemUser user)
+    public void Chown(SystemUser user)
     {
         if (Sys.ChangeOwner(OutputEnd, user.Uid, user.Gid) != 0 || Sys.ChangeOwner(ErrorEnd, user.Uid, user.Gid) != 0)
         {
@@ -83,7 +83,7 @@ internal sealed class OutputPipes : IDisposable
         (Output, Error) = (Closed(Output), Closed(Error));
     }
 
-    private static int Make(string path)
+    private static int CreatePipe(string path)
     {
         _ = Sys.Unlink(path);
         return Sys.MakePipe(path, OwnerOnly) == 0

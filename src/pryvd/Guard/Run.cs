@@ -26,7 +26,7 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     public bool IsChild { get; set; }
 
     /// <summary>The last stop signal that this guard sent, or 0.</summary>
-    public int AskedSignal { get; set; }
+    public int SentSignal { get; set; }
 
     /// <summary>Whether the run's record still has to be written to disk.</summary>
     public bool IsUnsaved { get; set; }
@@ -53,7 +53,7 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     public bool IsContainer => Record.Run.Container.Length > 0;
 
     /// <summary>Supervises the container. Null for other kinds of run.</summary>
-    public ContainerKeeper? Keeper { get; set; }
+    public ContainerSupervisor? Supervisor { get; set; }
 
     /// <summary>Why the fence killed the container's main process.</summary>
     public FenceCause Killed { get; set; }
@@ -62,7 +62,7 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     public long EndedBootMs { get; set; }
 
     /// <summary>The processes that the guard waits for after the main process has exited.</summary>
-    public IReadOnlyList<ProcessHandle> Rest { get; private set; } = [];
+    public IReadOnlyList<ProcessHandle> Remaining { get; private set; } = [];
 
     /// <summary>Descriptors that become readable when a process of the run exits.</summary>
     public IEnumerable<int> Awaited
@@ -71,7 +71,7 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
         {
             if (EndedBootMs > 0)
             {
-                return Rest.Select(process => process.Descriptor);
+                return Remaining.Select(process => process.Descriptor);
             }
 
             return Process is { } main ? [main.Descriptor] : [];
@@ -81,7 +81,7 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     public bool IsLeased => Record.Run.HasLeaseEndBootMs;
 
     /// <summary>The stop signal and the grace period of the run.</summary>
-    public (int Signal, int GraceMs) Ending => Record.Run is { StopSignal: > 0 and <= PosixSignals.Highest } run
+    public (int Signal, int GraceMs) StopPolicy => Record.Run is { StopSignal: > 0 and <= PosixSignals.Highest } run
         ? (run.StopSignal, run.StopGraceMs)
         : (PosixSignals.Terminate, DefaultGraceMs);
 
@@ -91,18 +91,18 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     public bool HasLostLease => IsLeased && Record.Run.LeaseEndBootMs <= BootClock.NowMs();
 
     /// <summary>Replaces the set of processes to wait for.</summary>
-    public void Await(IEnumerable<ProcessHandle> rest)
+    public void Await(IEnumerable<ProcessHandle> remaining)
     {
-        Rest.ToList().ForEach(process => process.Dispose());
-        Rest = [.. rest];
+        Remaining.ToList().ForEach(process => process.Dispose());
+        Remaining = [.. remaining];
     }
 
-    public void ForgetEnded()
+    public void RemoveExited()
     {
-        var ended = Rest.Where(process => process.EndsWithin(0)).ToList();
-        Rest = [.. Rest.Except(ended)];
+        var ended = Remaining.Where(process => process.WaitForExit(0)).ToList();
+        Remaining = [.. Remaining.Except(ended)];
         ended.ForEach(process => process.Dispose());
     }
 
-    public LogPlace Logs => new(Record.LogFolder, Record.LogFileBytes, Record.LogFiles);
+    public LogDestination Logs => new(Record.LogFolder, Record.LogFileBytes, Record.LogFiles);
 }

@@ -6,7 +6,7 @@ namespace Pryvd.Guard;
 internal static class RunEnds
 {
     /// <param name="exit">Null if unknown, because the process is not the guard's child or the unit no longer exists.</param>
-    public static GuardEnd Of(Run run, (int? ExitCode, int Signal)? exit, FenceCause killed, long nowBootMs, bool isOutOfMemory = false)
+    public static GuardEnd Create(Run run, (int? ExitCode, int Signal)? exit, FenceCause killed, long nowBootMs, bool isOutOfMemory = false)
     {
         var end = new GuardEnd { Cause = CauseOf(run, exit is not null, killed, isOutOfMemory), Signal = exit?.Signal ?? 0, EndedBootMs = nowBootMs };
         if (exit?.ExitCode is { } code)
@@ -19,7 +19,7 @@ internal static class RunEnds
 
     public static GuardEnd Lost(long nowBootMs) => new() { Cause = GuardEndCause.Lost, EndedBootMs = nowBootMs };
 
-    public static string Words(GuardEnd end)
+    public static string Describe(GuardEnd end)
     {
         var cause = end.Cause == GuardEndCause.OutOfMemory ? "out of memory" : end.Cause.ToString().ToLowerInvariant();
         return cause + end switch

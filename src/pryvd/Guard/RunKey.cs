@@ -9,36 +9,36 @@ namespace Pryvd.Guard;
 /// <param name="Part">The instance's <see cref="InstanceId.Part"/>.</param>
 internal sealed record RunKey(string Component, int Ordinal, long Run, string Part = "")
 {
-    private const int MostNameCharacters = 64;
+    private const int MaxNameLength = 64;
 
     // This character cannot occur in a name.
-    private const char BeforePart = '@';
+    private const char PartSeparator = '@';
 
     /// <summary>The name of the run's files, also used in the environment marker of all its processes.</summary>
-    public string FileName => string.Create(CultureInfo.InvariantCulture, $"{Component}.{Ordinal}.{Run}{(Part.Length > 0 ? $"{BeforePart}{Part}" : "")}");
+    public string FileName => string.Create(CultureInfo.InvariantCulture, $"{Component}.{Ordinal}.{Run}{(Part.Length > 0 ? $"{PartSeparator}{Part}" : "")}");
 
-    public InstanceId Instance => InstanceId.Of(Component, Ordinal) with { Part = Part };
+    public InstanceId Instance => InstanceId.FromNumber(Component, Ordinal) with { Part = Part };
 
-    public static RunKey Of(GuardRun run) => new(run.Component, run.Ordinal, run.Run, run.Part);
+    public static RunKey From(GuardRun run) => new(run.Component, run.Ordinal, run.Run, run.Part);
 
     /// <summary>Parses a file name; null for anything else.</summary>
     public static RunKey? Parse(string fileName)
     {
-        var part = fileName.IndexOf(BeforePart, StringComparison.Ordinal) is >= 0 and var at ? fileName[(at + 1)..] : "";
-        var parts = (part.Length > 0 ? fileName[..^(part.Length + 1)] : fileName).Split('.');
-        return parts.Length >= 3
-            && int.TryParse(parts[^2], NumberStyles.None, CultureInfo.InvariantCulture, out var ordinal)
-            && long.TryParse(parts[^1], NumberStyles.None, CultureInfo.InvariantCulture, out var run)
-            ? new RunKey(string.Join('.', parts[..^2]), ordinal, run, part)
+        var part = fileName.IndexOf(PartSeparator, StringComparison.Ordinal) is >= 0 and var at ? fileName[(at + 1)..] : "";
+        var segments = (part.Length > 0 ? fileName[..^(part.Length + 1)] : fileName).Split('.');
+        return segments.Length >= 3
+            && int.TryParse(segments[^2], NumberStyles.None, CultureInfo.InvariantCulture, out var ordinal)
+            && long.TryParse(segments[^1], NumberStyles.None, CultureInfo.InvariantCulture, out var run)
+            ? new RunKey(string.Join('.', segments[..^2]), ordinal, run, part)
             : null;
     }
 
     /// <summary>Whether the key is safe to use as a file name. Input from the socket must never be able to name a path.</summary>
-    public bool IsSound => IsName(Component) && Ordinal >= 0 && Run >= 0 && (Part.Length == 0 || IsName(Part));
+    public bool IsValid => IsName(Component) && Ordinal >= 0 && Run >= 0 && (Part.Length == 0 || IsName(Part));
 
     public bool IsSameInstance(RunKey other) => Component == other.Component && Ordinal == other.Ordinal && Part == other.Part;
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Instance} (run {Run})");
 
-    private static bool IsName(string text) => text.Length is > 0 and <= MostNameCharacters && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.') && text[0] != '.';
+    private static bool IsName(string text) => text.Length is > 0 and <= MaxNameLength && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.') && text[0] != '.';
 }

@@ -9,10 +9,10 @@ namespace Pryvd.Guard;
 /// <summary>Runs that are containers. Their supervisors talk to the engine and report to the main thread.</summary>
 internal sealed partial class Runs
 {
-    private const int SweepPaceMs = 50;
+    private const int SweepIntervalMs = 50;
 
     // A run's record is limited to 4 KiB.
-    private const int MostReason = 500;
+    private const int MaxReasonLength = 500;
 
     /// <summary>Receives reports from the container supervisors.</summary>
     public Inbox Inbox { get; } = new();
@@ -29,17 +29,17 @@ internal sealed partial class Runs
 
     /// <summary>Starts a run as a container, or returns the one that exists. The container itself starts later, or fails.</summary>
     /// <exception cref="GuardException">The run cannot be started.</exception>
-    public GuardRun StartContainer(GuardContainerOrder order) => Start(order.Order, isOutside: false, run =>
+    public GuardRun StartContainer(GuardContainerOrder request) => Start(request.Order, isOnHost: false, run =>
     {
-        (run.Record.Run.Container, run.Record.Run.Engine) = (UnitNames.Of(folder).Container(run.Key.Instance), order.Engine);
+        (run.Record.Run.Container, run.Record.Run.Engine) = (UnitNames.For(folder).Container(run.Key.Instance), request.Engine);
         Save(run);
-        KeeperOf(run).Start(order, MarkOf(run.Key), [.. _runs.Values.Where(other => other.Key.IsSameInstance(run.Key)).Select(other => other.Keeper).OfType<ContainerKeeper>()]);
+        CreateSupervisor(run).Start(request, MarkerOf(run.Key), [.. _runs.Values.Where(other => other.Key.IsSameInstance(run.Key)).Select(other => other.Supervisor).OfType<ContainerSupervisor>()]);
         return 0;
     });
 
     /// <summary>Records that the container has started.</summary>
     /// <param name="pid">The pid of its main process, or 0 if that has already exited.</param>
-    public void ContainerRuns(Run run, int pid)
+    public void ContainerStarted(Run run, int pid)
     {
         if (pid == 0)
         {
@@ -47,10 +47,10 @@ internal sealed partial class Runs
         }
 
         (run.Record.Run.Pid, run.Record.Run.StartedBootMs) = (pid, BootClock.NowMs());
-        Began(run);
+        OnStarted(run);
         if (run.Process is null)
         {
-            LeaveProcess(run);
+            ContainerProcessExited(run);
         }
         else if (run.Record.StopAsked)
         {
@@ -63,54 +63,54 @@ internal sealed partial class Runs
     /// <summary>Records that the container failed to start and has been cleaned up.</summary>
     public void ContainerFailed(Run run, string reason)
     {
-        LetGo(run);
-        End(run, new GuardEnd { Cause = GuardEndCause.NotStarted, Reason = Clip.To(reason, MostReason), EndedBootMs = BootClock.NowMs() });
+        ReleaseContainerOutput(run);
+        End(run, new GuardEnd { Cause = GuardEndCause.NotStarted, Reason = Clip.To(reason, MaxReasonLength), EndedBootMs = BootClock.NowMs() });
     }
 
     /// <summary>Records an error that keeps the container from starting or stopping. An empty string clears it.</summary>
-    public void ContainerTroubled(Run run, string trouble)
+    public void SetContainerError(Run run, string error)
     {
-        run.Record.Run.Trouble = Clip.To(trouble, MostReason);
-        log.Say(trouble.Length > 0 ? $"{run.Key}: {trouble}" : $"{run.Key}: its container engine is responding again");
+        run.Record.Run.Trouble = Clip.To(error, MaxReasonLength);
+        log.Log(error.Length > 0 ? $"{run.Key}: {error}" : $"{run.Key}: its container engine is responding again");
         Changed(run.Record.Run);
     }
 
     /// <param name="state">Null if the exit status is unknown.</param>
     public void ContainerEnded(Run run, ContainerState? state)
     {
-        LeaveProcess(run);
-        LetGo(run);
-        End(run, RunEnds.Of(run, state?.Exit, run.Killed, run.EndedBootMs, state?.IsOutOfMemory == true));
+        ContainerProcessExited(run);
+        ReleaseContainerOutput(run);
+        End(run, RunEnds.Create(run, state?.Exit, run.Killed, run.EndedBootMs, state?.IsOutOfMemory == true));
     }
 
     /// <summary>Returns the container of a run, for running commands in it.</summary>
     /// <exception cref="GuardException">The run is not a running container.</exception>
     public Container ContainerOf(RunKey key) => Find(key) switch
     {
-        { IsContainer: true, IsAlive: true, Process: { } process, Keeper: { } keeper } when !process.EndsWithin(0) => keeper.Container,
+        { IsContainer: true, IsAlive: true, Process: { } process, Supervisor: { } supervisor } when !process.WaitForExit(0) => supervisor.Container,
         { IsContainer: true, IsAlive: true, EndedBootMs: > 0 } => throw new GuardException("its program has exited, and the container engine has not reported the exit status yet."),
         _ => throw new GuardException($"{key} does not run in a container now."),
     };
 
     /// <summary>Called after the container was removed. The last container of an instance also removes the network.</summary>
-    public void ContainerGone(Run run)
+    public void ContainerRemoved(Run run)
     {
-        if (!Alive.Any(other => other.Key.Instance.Whole == run.Key.Instance.Whole))
+        if (!Alive.Any(other => other.Key.Instance.Parent == run.Key.Instance.Parent))
         {
-            run.Keeper?.LeaveNetwork();
+            run.Supervisor?.LeaveNetwork();
         }
     }
 
-    private ContainerKeeper KeeperOf(Run run)
+    private ContainerSupervisor CreateSupervisor(Run run)
     {
-        var network = run.Key.Part.Length > 0 ? UnitNames.Of(folder).Container(run.Key.Instance.Whole) : "";
-        var container = new Container(new Engine(run.Record.Run.Engine), run.Record.Run.Container, _mark, network);
+        var network = run.Key.Part.Length > 0 ? UnitNames.For(folder).Container(run.Key.Instance.Parent) : "";
+        var container = new Container(new Engine(run.Record.Run.Engine), run.Record.Run.Container, _marker, network);
         run.Record.Run.Trouble = "";
         output.Open(run.Logs);
-        return run.Keeper = new ContainerKeeper(run, container, new ContainerLog(container, run.Logs, folder.PositionOf(run.Key).Load(), output), this, Inbox);
+        return run.Supervisor = new ContainerSupervisor(run, container, new ContainerLog(container, run.Logs, folder.PositionOf(run.Key).Load(), output), this, Inbox);
     }
 
-    private void LetGo(Run run)
+    private void ReleaseContainerOutput(Run run)
     {
         run.Record.Run.Trouble = "";
         output.Close(run.Logs);
@@ -119,22 +119,22 @@ internal sealed partial class Runs
 
     private void AdoptContainer(Run run)
     {
-        var keeper = KeeperOf(run);
+        var supervisor = CreateSupervisor(run);
         if (run.Record.BootId != ProcessTable.BootId || run.Record.Run.Pid == 0)
         {
-            keeper.Discard();
+            supervisor.Discard();
             return;
         }
 
-        keeper.GoOn(run.Record.Run.Pid);
+        supervisor.Adopt(run.Record.Run.Pid);
         if (run.Process is null)
         {
-            LeaveProcess(run);
+            ContainerProcessExited(run);
         }
     }
 
     // Only the engine, as the parent of the process, knows its exit status.
-    private void LeaveProcess(Run run)
+    private void ContainerProcessExited(Run run)
     {
         if (run.EndedBootMs == 0)
         {
@@ -144,7 +144,7 @@ internal sealed partial class Runs
             run.Process = null;
             run.EndedBootMs = BootClock.NowMs();
             run.Record.Run.ProgramEnded = true;
-            run.Keeper!.ProcessEnded();
+            run.Supervisor!.ProcessEnded();
             Changed(run.Record.Run);
         }
     }

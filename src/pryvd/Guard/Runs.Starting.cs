@@ -6,29 +6,29 @@ namespace Pryvd.Guard;
 /// <summary>Starts runs: checks whether a run may start, writes its record, starts its process, and sets up everything that watches it.</summary>
 internal sealed partial class Runs
 {
-    private GuardRun Start(GuardOrder order, bool isOutside, Func<Run, int> begin) =>
-        Find(order) is { } known ? known.Record.Run : StartNew(order, RequireNew(order, isOutside), begin).Record.Run;
+    private GuardRun Start(GuardOrder request, bool isOnHost, Func<Run, int> start) =>
+        Find(request) is { } known ? known.Record.Run : StartNew(request, RequireNew(request, isOnHost), start).Record.Run;
 
     /// <summary>Returns the run that an earlier identical request started, or null.</summary>
-    public Run? Find(GuardOrder order) => Find(KeyOf(order));
+    public Run? Find(GuardOrder request) => Find(KeyOf(request));
 
-    private static RunKey KeyOf(GuardOrder order) => new(order.Component, order.Ordinal, order.Run, order.Part);
+    private static RunKey KeyOf(GuardOrder request) => new(request.Component, request.Ordinal, request.Run, request.Part);
 
-    /// <param name="order">A request for a run that does not exist yet.</param>
-    /// <param name="isOutside">Whether the executable runs on the host, not in a container.</param>
+    /// <param name="request">A request for a run that does not exist yet.</param>
+    /// <param name="isOnHost">Whether the executable runs on the host, not in a container.</param>
     /// <exception cref="GuardException">The run cannot be started now.</exception>
-    private RunKey RequireNew(GuardOrder order, bool isOutside)
+    private RunKey RequireNew(GuardOrder request, bool isOnHost)
     {
-        if (((isOutside ? OrderCheck.FaultOutside(order) : null) ?? OrderCheck.Fault(order)) is { } fault)
+        if (((isOnHost ? StartRequestValidator.ValidateForHost(request) : null) ?? StartRequestValidator.Validate(request)) is { } fault)
         {
             throw new GuardException(fault);
         }
 
-        RequireTurn(order, KeyOf(order));
-        return KeyOf(order);
+        RequireStartable(request, KeyOf(request));
+        return KeyOf(request);
     }
 
-    private void RequireTurn(GuardOrder order, RunKey key)
+    private void RequireStartable(GuardOrder request, RunKey key)
     {
         if (_runs.Values.FirstOrDefault(r => r.Key.IsSameInstance(key) && (r.IsAlive || r.Key.Run > key.Run)) is { } other)
         {
@@ -37,30 +37,30 @@ internal sealed partial class Runs
                 : $"{key} is older than {other.Key}: each start needs a higher number than all before.");
         }
 
-        if (Alive.Count() >= MostAlive || _runs.Count >= MostKept)
+        if (Alive.Count() >= MaxAlive || _runs.Count >= MaxRetained)
         {
-            throw new GuardException($"{Alive.Count()} runs are alive and {_runs.Count} are kept; at most {MostAlive} and {MostKept} are possible on one node. Forget ended ones.");
+            throw new GuardException($"{Alive.Count()} runs are alive and {_runs.Count} are kept; at most {MaxAlive} and {MaxRetained} are possible on one node. Forget ended ones.");
         }
 
-        if (order.HasLeaseEndBootMs && order.LeaseEndBootMs <= BootClock.NowMs())
+        if (request.HasLeaseEndBootMs && request.LeaseEndBootMs <= BootClock.NowMs())
         {
             throw new GuardException($"The lease of {key} has already expired: request a new one.");
         }
     }
 
-    private Run StartNew(GuardOrder order, RunKey key, Func<Run, int> begin)
+    private Run StartNew(GuardOrder request, RunKey key, Func<Run, int> start)
     {
-        var record = NewRecord(order);
+        var record = NewRecord(request);
         var file = RunFile.Create(folder.RunFileOf(key), record);
         var run = new Run(key, record, file);
         try
         {
             if (run.IsLeased)
             {
-                deathWatch.Ready();
+                deathWatch.EnsureStarted();
             }
 
-            record.Run.Pid = begin(run);
+            record.Run.Pid = start(run);
         }
         catch (GuardException)
         {
@@ -70,29 +70,29 @@ internal sealed partial class Runs
         }
 
         _runs[key] = run;
-        output.Begin(run.Logs);
+        output.BeginRun(run.Logs);
         if (run.Record.Run.Pid > 0)
         {
-            Began(run);
+            OnStarted(run);
         }
 
         return run;
     }
 
-    private int Spawn(Run run, GuardOrder order)
+    private int Spawn(Run run, GuardOrder request)
     {
         run.IsChild = true;
         run.Pipes = OutputPipes.Create(folder.PipesOf(run.Key));
-        return Spawner.Spawn(order, order.Environment.Append(MarkOf(run.Key)), run.Pipes);
+        return Spawner.Spawn(request, request.Environment.Append(MarkerOf(run.Key)), run.Pipes);
     }
 
-    private void Began(Run run)
+    private void OnStarted(Run run)
     {
         var pid = run.Record.Run.Pid;
-        if (run.HasSettings && ProcessTable.Find(pid) is { } facts)
+        if (run.HasSettings && ProcessTable.Find(pid) is { } stat)
         {
             // A program that has daemonized is not necessarily the leader of its process group.
-            run.Record.Group = facts.Group;
+            run.Record.Group = stat.Group;
         }
 
         fence.Add(run.Key, run.Group, run.IsLeased ? run.Record.Run.LeaseEndBootMs : null);
@@ -112,10 +112,10 @@ internal sealed partial class Runs
             { IsContainer: true } => $"{run.Record.Run.Container}, ",
             _ => "",
         };
-        log.Say($"{run.Key} started as {startedAs}process {pid}");
+        log.Log($"{run.Key} started as {startedAs}process {pid}");
         if (run.IsChild)
         {
-            MemoryPriority.GiveBack(pid);
+            OomScore.Reset(pid);
         }
         else if (run.Process is null && run.IsUnit)
         {
@@ -123,29 +123,29 @@ internal sealed partial class Runs
         }
     }
 
-    private static GuardRecord NewRecord(GuardOrder order)
+    private static GuardRecord NewRecord(GuardOrder request)
     {
         var run = new GuardRun
         {
-            Component = order.Component,
-            Ordinal = order.Ordinal,
-            Part = order.Part,
-            Generation = order.Generation,
-            Run = order.Run,
-            SpecVersion = order.SpecVersion,
-            Restart = order.Restart,
+            Component = request.Component,
+            Ordinal = request.Ordinal,
+            Part = request.Part,
+            Generation = request.Generation,
+            Run = request.Run,
+            SpecVersion = request.SpecVersion,
+            Restart = request.Restart,
             StartedBootMs = BootClock.NowMs(),
-            StopSignal = order.StopSignal,
-            StopGraceMs = order.StopGraceMs,
+            StopSignal = request.StopSignal,
+            StopGraceMs = request.StopGraceMs,
         };
-        if (order.HasLeaseEndBootMs)
+        if (request.HasLeaseEndBootMs)
         {
-            run.LeaseEndBootMs = order.LeaseEndBootMs;
+            run.LeaseEndBootMs = request.LeaseEndBootMs;
         }
 
         return new GuardRecord
         {
-            BootId = ProcessTable.BootId, Run = run, LogFolder = order.LogFolder, LogFileBytes = order.LogFileBytes, LogFiles = order.LogFiles,
+            BootId = ProcessTable.BootId, Run = run, LogFolder = request.LogFolder, LogFileBytes = request.LogFileBytes, LogFiles = request.LogFiles,
         };
     }
 }

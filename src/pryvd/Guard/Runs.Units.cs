@@ -15,69 +15,69 @@ internal sealed partial class Runs
     private UnitWatch? _watch;
 
     // Markers by unit name, for units that systemd may have started without confirming it.
-    private readonly Dictionary<string, string> _doubted = [];
+    private readonly Dictionary<string, string> _inDoubt = [];
 
     /// <summary>Sends the answer to a request.</summary>
     public Action<GuardCaller, GuardReply> Answer { get; set; } = (_, _) => { };
 
     /// <summary>Whether a leased unit, which must stop with this guard, is currently starting.</summary>
-    public bool BeginsLeased => Starting.Any(run => run is { IsUnit: true, IsLeased: true });
+    public bool IsStartingLeasedUnit => Starting.Any(run => run is { IsUnit: true, IsLeased: true });
 
     private UnitWatch Watch => _watch ??= new UnitWatch(
-        (run, pid) => Inbox.Leave(() => UnitGoes(run, pid)), (run, reason) => Inbox.Leave(() => UnitFailed(run, reason)), (run, end) => Inbox.Leave(() => End(run, end)), log);
+        (run, pid) => Inbox.Post(() => UnitProcessChanged(run, pid)), (run, reason) => Inbox.Post(() => UnitFailed(run, reason)), (run, end) => Inbox.Post(() => End(run, end)), log);
 
     /// <summary>Starts a run as a unit. systemd may be slow, so the reply is sent later.</summary>
     /// <exception cref="GuardException">The run cannot be started.</exception>
-    public void StartUnit(GuardUnitOrder order, GuardCaller caller, ulong id)
+    public void StartUnit(GuardUnitOrder request, GuardCaller caller, ulong id)
     {
-        var key = RequireNew(order.Order, isOutside: true);
-        if (order.Order.HasLeaseEndBootMs)
+        var key = RequireNew(request.Order, isOnHost: true);
+        if (request.Order.HasLeaseEndBootMs)
         {
-            deathWatch.Ready();
+            deathWatch.EnsureStarted();
         }
 
-        var record = NewRecord(order.Order);
-        (record.Run.Unit, record.KillMode, record.HasStop) = (_systemd.NameOf(key), UnitAdditions.KillModeOf(order), UnitAdditions.HasStop(order));
+        var record = NewRecord(request.Order);
+        (record.Run.Unit, record.KillMode, record.HasStop) = (_systemd.NameOf(key), UnitDropIn.KillModeOf(request), UnitDropIn.HasStop(request));
         var run = new Run(key, record, RunFile.Create(folder.RunFileOf(key), record));
         _runs[key] = run;
-        var (watch, mark) = (Watch, MarkOf(key));
-        Aside(run, () =>
+        var (watch, marker) = (Watch, MarkerOf(key));
+        RunOnThread(run, () =>
         {
-            var (pid, refusal) = Begin(order, run, mark, watch);
-            Inbox.Leave(() => Answer(caller, refusal is null ? Begun(run, pid, id) : Refused(run, refusal, id)));
+            var (pid, rejection) = TryStartUnit(request, run, marker, watch);
+            Inbox.Post(() => Answer(caller, rejection is null ? OnStartAccepted(run, pid, id) : OnStartFailed(run, rejection, id)));
         });
     }
 
-    private (int Pid, GuardException? Refusal) Begin(GuardUnitOrder order, Run run, string mark, UnitWatch watch)
+    private (int Pid, GuardException? Refusal) TryStartUnit(GuardUnitOrder request, Run run, string marker, UnitWatch watch)
     {
         try
         {
-            watch.RequireNoDoubt(run.Record.Run.Unit);
-            return (_systemd.Start(order, run.Key, mark), null);
+            watch.RequireNotInDoubt(run.Record.Run.Unit);
+            return (_systemd.Start(request, run.Key, marker), null);
         }
-        catch (SilenceException silence)
+        catch (SystemdUnresponsiveException silence)
         {
-            watch.Doubt(run.Record.Run.Unit);
+            watch.MarkInDoubt(run.Record.Run.Unit);
             return (0, silence);
         }
-        catch (GuardException refusal)
+        catch (GuardException rejection)
         {
-            return (0, refusal);
+            return (0, rejection);
         }
         catch (Exception failure)
         {
             // Without a reply, the run would stay pending forever and block later runs of the instance.
-            log.Say($"{run.Key} could not be started: {failure}");
+            log.Log($"{run.Key} could not be started: {failure}");
             return (0, new GuardException($"{run.Key} could not be started (see guard.log for details): {failure.Message}"));
         }
     }
 
     /// <param name="pid">0 if the unit starts later.</param>
-    private GuardReply Begun(Run run, int pid, ulong id)
+    private GuardReply OnStartAccepted(Run run, int pid, ulong id)
     {
         if (pid > 0)
         {
-            UnitBegan(run, pid);
+            UnitStarted(run, pid);
         }
         else
         {
@@ -90,35 +90,35 @@ internal sealed partial class Runs
     /// <summary>
     /// Removes a run that failed to start. None of its processes may survive, even while systemd is unresponsive.
     /// </summary>
-    private GuardReply Refused(Run run, GuardException refusal, ulong id)
+    private GuardReply OnStartFailed(Run run, GuardException rejection, ulong id)
     {
-        if (refusal is SilenceException)
+        if (rejection is SystemdUnresponsiveException)
         {
-            _doubted[run.Record.Run.Unit] = MarkOf(run.Key);
+            _inDoubt[run.Record.Run.Unit] = MarkerOf(run.Key);
         }
 
         _runs.Remove(run.Key);
         run.File.Delete();
-        return new GuardReply { Id = id, Refusal = GuardRefusals.Of(refusal) };
+        return new GuardReply { Id = id, Refusal = GuardRejections.ToProto(rejection) };
     }
 
     /// <summary>Returns the markers of units that must not run but that systemd has not stopped yet.</summary>
-    private HashSet<string> Unended()
+    private HashSet<string> PendingUnitMarkers()
     {
-        _doubted.Keys.Where(unit => !Watch.IsInDoubt(unit)).ToList().ForEach(unit => _doubted.Remove(unit));
-        return [.. Unwanted.Where(run => run.IsUnit).Select(run => MarkOf(run.Key)), .. _doubted.Values];
+        _inDoubt.Keys.Where(unit => !Watch.IsInDoubt(unit)).ToList().ForEach(unit => _inDoubt.Remove(unit));
+        return [.. Unwanted.Where(run => run.IsUnit).Select(run => MarkerOf(run.Key)), .. _inDoubt.Values];
     }
 
-    private static void Aside(Run run, Action work) => new Thread(() => work(), StackBytes) { Name = run.Record.Run.Unit, IsBackground = true }.Start();
+    private static void RunOnThread(Run run, Action work) => new Thread(() => work(), StackBytes) { Name = run.Record.Run.Unit, IsBackground = true }.Start();
 
     /// <summary>Called when the unit has started late or its main process has changed.</summary>
-    private void UnitGoes(Run run, int pid)
+    private void UnitProcessChanged(Run run, int pid)
     {
-        UnitBegan(run, pid);
+        UnitStarted(run, pid);
         Changed(run.Record.Run);
     }
 
-    private void UnitBegan(Run run, int pid)
+    private void UnitStarted(Run run, int pid)
     {
         if (run.Record.Run.Pid == 0)
         {
@@ -126,44 +126,44 @@ internal sealed partial class Runs
         }
 
         run.Record.Run.Pid = pid;
-        Began(run);
+        OnStarted(run);
         if (run.Record.StopAsked)
         {
             // A stop was requested before there was a process to signal.
-            Stop(run.Key, run.Ending.Signal, run.Ending.GraceMs);
+            Stop(run.Key, run.StopPolicy.Signal, run.StopPolicy.GraceMs);
         }
     }
 
     private void UnitFailed(Run run, string? reason) => End(run, reason is null
-        ? RunEnds.Of(run, null, FenceCause.None, BootClock.NowMs())
-        : new GuardEnd { Cause = GuardEndCause.NotStarted, Reason = Clip.To(reason, MostReason), EndedBootMs = BootClock.NowMs() });
+        ? RunEnds.Create(run, null, FenceCause.None, BootClock.NowMs())
+        : new GuardEnd { Cause = GuardEndCause.NotStarted, Reason = Clip.To(reason, MaxReasonLength), EndedBootMs = BootClock.NowMs() });
 
     /// <summary>
     /// If the unit has stop commands, systemd runs them. During a machine shutdown it would not start them until the guard has
     /// exited, so in that case, and for units without stop commands, the processes are signalled according to KillMode.
     /// </summary>
-    private void StopBySettings(Run run, int signal) => Aside(run, () =>
+    private void StopBySettings(Run run, int signal) => RunOnThread(run, () =>
     {
         var unit = run.Record.Run.Unit;
         try
         {
-            if (run.Record.HasStop && !MachineState.IsEnding())
+            if (run.Record.HasStop && !MachineState.IsShuttingDown())
             {
                 Systemd.Stop(unit);
             }
-            else if (!Systemd.Signal(unit, isForAll: run.Record.KillMode == UnitAdditions.UsualKillMode, signal))
+            else if (!Systemd.Signal(unit, isForAll: run.Record.KillMode == UnitDropIn.DefaultKillMode, signal))
             {
-                Inbox.Leave(() => TellMain(run, signal));
+                Inbox.Post(() => SignalMainProcess(run, signal));
             }
         }
         catch (GuardException silence)
         {
-            log.Say($"{run.Key}: only its main process is signalled to stop: {silence.Message}");
-            Inbox.Leave(() => TellMain(run, signal));
+            log.Log($"{run.Key}: only its main process is signalled to stop: {silence.Message}");
+            Inbox.Post(() => SignalMainProcess(run, signal));
         }
     });
 
-    private static void TellMain(Run run, int signal) => _ = run.Process is null ? 0 : Sys.Kill(run.Record.Run.Pid, signal);
+    private static void SignalMainProcess(Run run, int signal) => _ = run.Process is null ? 0 : Sys.Kill(run.Record.Run.Pid, signal);
 
     // systemd has reaped the process, so its pid may belong to another one by now. systemd itself kills what is left of the unit.
     private void UnitEnded(Run run)

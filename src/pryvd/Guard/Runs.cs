@@ -10,17 +10,17 @@ namespace Pryvd.Guard;
 /// </summary>
 internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch deathWatch, OutputPump output, GuardLog log)
 {
-    private const int SavePaceMs = 1_000;
+    private const int SaveRetryIntervalMs = 1_000;
 
     /// <summary>The environment variable that identifies all processes of a run, even those that leave its session.</summary>
-    public const string MarkVariable = "PRYVD_RUN";
+    public const string MarkerVariable = "PRYVD_RUN";
 
-    private const int MostAlive = 2_000;
-    private const int MostKept = 6_000;
+    private const int MaxAlive = 2_000;
+    private const int MaxRetained = 6_000;
 
     private readonly Dictionary<RunKey, Run> _runs = [];
     private readonly Strays _strays = new(log);
-    private readonly string _mark = folder.Mark();
+    private readonly string _marker = folder.GetOrCreateMarker();
 
     public IEnumerable<Run> All => _runs.Values;
 
@@ -30,24 +30,24 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
     public Action<GuardRun> Ended { get; set; } = _ => { };
 
     /// <summary>Milliseconds until periodic work is due, or -1 if there is none.</summary>
-    public int QuietMs
+    public int NextTimeoutMs
     {
         get
         {
-            if (Starting.Any() || Leaving.Any() || Unwanted.Any() || _doubted.Count > 0)
+            if (Starting.Any() || Exiting.Any() || Unwanted.Any() || _inDoubt.Count > 0)
             {
-                return SweepPaceMs;
+                return SweepIntervalMs;
             }
 
-            return _runs.Values.Any(r => r.IsUnsaved) ? SavePaceMs : -1;
+            return _runs.Values.Any(r => r.IsUnsaved) ? SaveRetryIntervalMs : -1;
         }
     }
 
-    public string MarkOf(RunKey run) => $"{MarkVariable}={_mark}.{run.FileName}";
+    public string MarkerOf(RunKey run) => $"{MarkerVariable}={_marker}.{run.FileName}";
 
     /// <summary>Starts a run, or returns the one that exists.</summary>
     /// <exception cref="GuardException">The run could not be started, and nothing of it is left.</exception>
-    public GuardRun Start(GuardOrder order) => Start(order, isOutside: true, run => Spawn(run, order));
+    public GuardRun Start(GuardOrder request) => Start(request, isOnHost: true, run => Spawn(run, request));
 
     public void Stop(RunKey key, int signal, int graceMs)
     {
@@ -70,9 +70,9 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
 
         // The agent repeats its request, and many programs take a second signal as "stop at once".
-        if (run.AskedSignal != signal)
+        if (run.SentSignal != signal)
         {
-            run.AskedSignal = signal;
+            run.SentSignal = signal;
             if (run.HasSettings)
             {
                 StopBySettings(run, signal);
@@ -83,12 +83,12 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
                 _ = Sys.Kill(run.IsContainer ? run.Record.Run.Pid : -run.Record.Run.Pid, signal);
                 if (!run.IsContainer)
                 {
-                    _told.Add(run);
+                    _signalled.Add(run);
                 }
             }
         }
 
-        run.Keeper?.Resume();
+        run.Supervisor?.Resume();
 
         fence.LimitGrace(key, BootClock.NowMs() + Math.Max(0, graceMs));
     }
@@ -112,7 +112,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
     }
 
     /// <summary>Sets how this guard stops the run if it has to.</summary>
-    public void SetEnding(RunKey key, int signal, int graceMs)
+    public void SetStopPolicy(RunKey key, int signal, int graceMs)
     {
         if (Find(key) is { IsAlive: true } run)
         {
@@ -122,9 +122,9 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
     }
 
     /// <summary>Finds the process that has listened on the port since before the run began.</summary>
-    public GuardStranger StrangerAt(RunKey key, int port) =>
-        Find(key) is { IsAlive: true, Record.StartTicks: > 0 and var ticks } && Listeners.Before(port, ticks) is { } pid
-            ? new GuardStranger { Pid = pid, Program = Path.GetFileName(ProcessTable.ProgramOf(pid)) ?? "" }
+    public GuardStranger FindPortOwner(RunKey key, int port) =>
+        Find(key) is { IsAlive: true, Record.StartTicks: > 0 and var ticks } && Listeners.FindOlderListener(port, ticks) is { } pid
+            ? new GuardStranger { Pid = pid, Program = Path.GetFileName(ProcessTable.ExecutableOf(pid)) ?? "" }
             : new GuardStranger();
 
     public void Forget(RunKey key)
@@ -182,7 +182,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
         else if (run.IsContainer)
         {
-            LeaveProcess(run);
+            ContainerProcessExited(run);
         }
         else if (run.EndedBootMs == 0)
         {
@@ -190,7 +190,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
         else
         {
-            run.ForgetEnded();
+            run.RemoveExited();
         }
     }
 
@@ -208,13 +208,13 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         Save(run);
         if (mayHaveMore && !run.LeavesOthers)
         {
-            _strays.Add(MarkOf(run.Key));
+            _strays.Add(MarkerOf(run.Key));
         }
 
         if (run.HasSettings)
         {
             File.Delete(folder.EnvironmentOf(run.Key));
-            UnitAdditions.Remove(run.Record.Run.Unit);
+            UnitDropIn.Remove(run.Record.Run.Unit);
         }
 
         if (run.Pipes is { } pipes)
@@ -223,12 +223,12 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
             run.Pipes = null;
         }
 
-        log.Say($"{run.Key} ended: {RunEnds.Words(end)}");
+        log.Log($"{run.Key} ended: {RunEnds.Describe(end)}");
         Ended(run.Record.Run);
     }
 
     /// <summary>Kills leftover processes of runs that have ended.</summary>
-    public void KillStrays() => _strays.Kill(Unwanted.Where(run => run.IsContainer).Select(run => MarkOf(run.Key)), Unended());
+    public void KillStrays() => _strays.Kill(Unwanted.Where(run => run.IsContainer).Select(run => MarkerOf(run.Key)), PendingUnitMarkers());
 
     /// <summary>Retries writing records that failed, for example because the disk was full.</summary>
     public void SaveUnsaved()
@@ -257,7 +257,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             run.IsUnsaved = true;
-            log.Say($"{run.Key} cannot be recorded yet and will be tried again: {e.Message}");
+            log.Log($"{run.Key} cannot be recorded yet and will be tried again: {e.Message}");
         }
     }
 

@@ -14,27 +14,27 @@ namespace Pryvd.Guard;
 internal static class Spawner
 {
     private const int TooLong = 7;
-    private const int ExecPatienceMs = 5_000;
-    private const int FailedExec = 126;
-    private const int MissingProgram = 127;
-    private const string ScopeMaker = "/usr/bin/systemd-run";
-    private static readonly string[] _switchers = ["/usr/bin/setpriv", "/bin/setpriv"];
+    private const int ExecTimeoutMs = 5_000;
+    private const int CannotExecuteExitCode = 126;
+    private const int NotFoundExitCode = 127;
+    private const string SystemdRunPath = "/usr/bin/systemd-run";
+    private static readonly string[] _setprivPaths = ["/usr/bin/setpriv", "/bin/setpriv"];
 
     /// <summary>The pid of the new process, which leads a session and a group of its own.</summary>
     /// <exception cref="GuardException">The program could not be started, and nothing of it is left.</exception>
-    public static int Spawn(GuardOrder order, IEnumerable<string> environment, OutputPipes pipes)
+    public static int Spawn(GuardOrder request, IEnumerable<string> environment, OutputPipes pipes)
     {
-        if (UserOf(order.User) is not { } user)
+        if (UserOf(request.User) is not { } user)
         {
-            ProgramCheck.Require(order.Command[0], null);
-            return Spawn([.. OpenFileLimit.AsAtLogin, .. order.Command], order.WorkingDirectory, environment, pipes.OutputEnd, pipes.ErrorEnd);
+            ExecutableCheck.Require(request.Command[0], null);
+            return Spawn([.. OpenFileLimit.WrapperCommand, .. request.Command], request.WorkingDirectory, environment, pipes.OutputEnd, pipes.ErrorEnd);
         }
 
-        pipes.GiveTo(user);
-        ProgramCheck.Require(order.Command[0], user);
-        var command = As(user, order.Command, order.Capabilities);
-        var pid = Spawn([.. OpenFileLimit.AsAtLogin, .. command], order.WorkingDirectory, environment, pipes.OutputEnd, pipes.ErrorEnd);
-        AwaitProgram(pid, [command[0], .. OpenFileLimit.AsAtLogin.Take(1)], order, pipes);
+        pipes.Chown(user);
+        ExecutableCheck.Require(request.Command[0], user);
+        var command = AsUser(user, request.Command, request.Capabilities);
+        var pid = Spawn([.. OpenFileLimit.WrapperCommand, .. command], request.WorkingDirectory, environment, pipes.OutputEnd, pipes.ErrorEnd);
+        WaitForExec(pid, [command[0], .. OpenFileLimit.WrapperCommand.Take(1)], request, pipes);
         return pid;
     }
 
@@ -42,20 +42,20 @@ internal static class Spawner
     /// Starts a short command. If it runs as another user and cannot be executed, it exits with 126 or 127, as in a shell.
     /// </summary>
     /// <exception cref="GuardException">The command could not be started, and no process is left.</exception>
-    public static int Spawn(GuardCommand order, IEnumerable<string> environment)
+    public static int Spawn(GuardCommand request, IEnumerable<string> environment)
     {
         var (output, error) = (-1, -1);
-        using var input = order.InputInode == 0 ? null : Find(order.Input, order.InputInode);
+        using var input = request.InputInode == 0 ? null : Find(request.Input, request.InputInode);
         try
         {
-            var user = UserOf(order.User);
-            ProgramCheck.Require(order.Command[0], user);
-            (output, error) = (OpenFor(user, order.Output, order.OutputInode), OpenFor(user, order.Error, order.ErrorInode));
-            var command = user is null ? order.Command : As(user, order.Command);
-            var inputPath = order.Input.Length > 0 ? order.Input : NullDevice.Path;
-            var pid = Spawn(order.Limits is { } limits ? [.. ScopeOf(limits), .. command] : command, order.WorkingDirectory, environment, output, error, input is not null ? CallerFile.PathOf(input) : inputPath);
-            OpenFileLimit.GiveTo(pid);
-            MemoryPriority.GiveBack(pid);
+            var user = UserOf(request.User);
+            ExecutableCheck.Require(request.Command[0], user);
+            (output, error) = (OpenFor(user, request.Output, request.OutputInode), OpenFor(user, request.Error, request.ErrorInode));
+            var command = user is null ? request.Command : AsUser(user, request.Command);
+            var inputPath = request.Input.Length > 0 ? request.Input : NullDevice.Path;
+            var pid = Spawn(request.Limits is { } limits ? [.. ScopeOf(limits), .. command] : command, request.WorkingDirectory, environment, output, error, input is not null ? CallerFile.PathOf(input) : inputPath);
+            OpenFileLimit.ApplyTo(pid);
+            OomScore.Reset(pid);
             return pid;
         }
         finally
@@ -69,10 +69,10 @@ internal static class Spawner
     /// systemd-run puts its own process into a scope with these limits and then execs the command. Without systemd-run, no limits
     /// apply.
     /// </summary>
-    private static IEnumerable<string> ScopeOf(GuardLimits limits) => !File.Exists(ScopeMaker) ? [] :
+    private static IEnumerable<string> ScopeOf(GuardLimits limits) => !File.Exists(SystemdRunPath) ? [] :
     [
-        ScopeMaker, "--scope", "--quiet", "--collect",
-        .. SystemdRun.LiteralArgumentOptions(ScopeMaker),
+        SystemdRunPath, "--scope", "--quiet", "--collect",
+        .. SystemdRun.LiteralArgumentOptions(SystemdRunPath),
         .. limits.MemoryBytes > 0 ? ["-p", $"MemoryMax={limits.MemoryBytes}"] : Array.Empty<string>(),
         .. limits.CpuMillis > 0 ? ["-p", $"CPUQuota={Math.Max(1, limits.CpuMillis / 10)}%"] : Array.Empty<string>(),
         .. limits.Tasks > 0 ? ["-p", $"TasksMax={limits.Tasks}"] : Array.Empty<string>(),
@@ -100,12 +100,12 @@ internal static class Spawner
         return file;
     }
 
-    private static IReadOnlyList<string> As(SystemUser user, IReadOnlyList<string> command, IReadOnlyList<string>? capabilities = null)
+    private static IReadOnlyList<string> AsUser(SystemUser user, IReadOnlyList<string> command, IReadOnlyList<string>? capabilities = null)
     {
-        var switcher = _switchers.FirstOrDefault(File.Exists)
+        var setpriv = _setprivPaths.FirstOrDefault(File.Exists)
             ?? throw new GuardException($"Running as user {user.Name} needs setpriv, which is missing on this machine: install util-linux.");
         var more = string.Join(',', (capabilities ?? []).Select(name => $"+{name.ToLowerInvariant()}"));
-        return [switcher, "--reuid", $"{user.Uid}", "--regid", $"{user.Gid}", "--init-groups", .. more.Length > 0 ? ["--inh-caps", more, "--ambient-caps", more] : Array.Empty<string>(), "--", .. command];
+        return [setpriv, "--reuid", $"{user.Uid}", "--regid", $"{user.Gid}", "--init-groups", .. more.Length > 0 ? ["--inh-caps", more, "--ambient-caps", more] : Array.Empty<string>(), "--", .. command];
     }
 
     private static int Spawn(IReadOnlyList<string> command, string folder, IEnumerable<string> environment, int output, int errorOutput, string input = NullDevice.Path)
@@ -127,8 +127,8 @@ internal static class Spawner
     public static SystemUser RequireUser(string name) => SystemUser.Find(name)
         ?? throw new GuardException($"There is no user '{name}' on this node. Create it, or set another one in the component file.");
 
-    private static GuardException Failure(string program, int error) =>
-        new($"{program} could not be started: {(error == TooLong ? "its arguments and environment are too long" : Marshal.GetPInvokeErrorMessage(error))}.");
+    private static GuardException Failure(string executable, int error) =>
+        new($"{executable} could not be started: {(error == TooLong ? "its arguments and environment are too long" : Marshal.GetPInvokeErrorMessage(error))}.");
 
     /// <summary>Null for the guard's own user.</summary>
     private static SystemUser? UserOf(string name)
@@ -155,14 +155,14 @@ internal static class Spawner
 
     // posix_spawn reports only that the first wrapper started. To know that the last wrapper has executed the program, poll the
     // executable of the process.
-    private static void AwaitProgram(int pid, IEnumerable<string> tools, GuardOrder order, OutputPipes pipes)
+    private static void WaitForExec(int pid, IEnumerable<string> tools, GuardOrder request, OutputPipes pipes)
     {
         using var process = ProcessHandle.Open(pid) ?? throw new GuardException($"Process {pid} exited before it could be monitored.");
-        var former = tools.Select(tool => Path.GetFullPath(new FileInfo(tool).ResolveLinkTarget(true)?.FullName ?? tool)).ToHashSet();
-        var deadline = BootClock.NowMs() + ExecPatienceMs;
-        while (!process.EndsWithin(1))
+        var wrappers = tools.Select(tool => Path.GetFullPath(new FileInfo(tool).ResolveLinkTarget(true)?.FullName ?? tool)).ToHashSet();
+        var deadline = BootClock.NowMs() + ExecTimeoutMs;
+        while (!process.WaitForExit(1))
         {
-            if (ProcessTable.ProgramOf(pid) is { } program && !former.Contains(program))
+            if (ProcessTable.ExecutableOf(pid) is { } executable && !wrappers.Contains(executable))
             {
                 return;
             }
@@ -170,29 +170,29 @@ internal static class Spawner
             if (BootClock.NowMs() > deadline)
             {
                 _ = Sys.Kill(-pid, PosixSignals.Kill);
-                _ = process.EndsWithin(ExecPatienceMs);
+                _ = process.WaitForExit(ExecTimeoutMs);
                 process.Reap();
-                throw new GuardException($"{order.Command[0]} did not start within {ExecPatienceMs / 1000} s as user {order.User}.");
+                throw new GuardException($"{request.Command[0]} did not start within {ExecTimeoutMs / 1000} s as user {request.User}.");
             }
         }
 
-        if (process.PeekEnd() is { ExitCode: FailedExec or MissingProgram } && FirstWords(pipes) is { } words)
+        if (process.PeekExit() is { ExitCode: CannotExecuteExitCode or NotFoundExitCode } && ReadSetprivError(pipes) is { } message)
         {
             process.Reap();
-            throw new GuardException($"{order.Command[0]} could not be started as user {order.User}: {words}");
+            throw new GuardException($"{request.Command[0]} could not be started as user {request.User}: {message}");
         }
     }
 
     // setpriv writes to standard error, and so into the log. Its first line gives the reason.
-    private static string? FirstWords(OutputPipes pipes)
+    private static string? ReadSetprivError(OutputPipes pipes)
     {
-        const string speaker = "setpriv: ";
+        const string prefix = "setpriv: ";
         var text = new byte[1024];
         var length = (int)Sys.Read(pipes.Error, text, text.Length);
-        var words = length > 0 ? Encoding.UTF8.GetString(text, 0, length) : "";
-        if (words.StartsWith(speaker, StringComparison.Ordinal))
+        var message = length > 0 ? Encoding.UTF8.GetString(text, 0, length) : "";
+        if (message.StartsWith(prefix, StringComparison.Ordinal))
         {
-            return words[speaker.Length..].TrimEnd();
+            return message[prefix.Length..].TrimEnd();
         }
 
         _ = Sys.Write(pipes.ErrorEnd, text, Math.Max(0, length));

@@ -8,14 +8,14 @@ namespace Pryvd.Guard;
 /// </summary>
 internal sealed class Strays(GuardLog log)
 {
-    private const int PaceMs = 1_000;
+    private const int ScanIntervalMs = 1_000;
 
-    private readonly HashSet<string> _marks = [];
+    private readonly HashSet<string> _markers = [];
     private readonly Dictionary<string, long> _nextBootMs = [];
     private readonly HashSet<int> _killed = [];
 
     /// <summary>Adds the marker of a run that has ended.</summary>
-    public void Add(string mark) => _marks.Add(mark);
+    public void Add(string marker) => _markers.Add(marker);
 
     /// <summary>Kills the processes of all markers in a single scan of the process table.</summary>
     /// <param name="starting">Markers whose processes may appear at any time.</param>
@@ -24,25 +24,25 @@ internal sealed class Strays(GuardLog log)
     public void Kill(IEnumerable<string> starting, IReadOnlySet<string> lasting)
     {
         var now = BootClock.NowMs();
-        _nextBootMs.Keys.Except(lasting).ToList().ForEach(mark => _nextBootMs.Remove(mark));
-        foreach (var mark in lasting.Where(mark => _nextBootMs.GetValueOrDefault(mark) <= now))
+        _nextBootMs.Keys.Except(lasting).ToList().ForEach(marker => _nextBootMs.Remove(marker));
+        foreach (var marker in lasting.Where(marker => _nextBootMs.GetValueOrDefault(marker) <= now))
         {
-            _nextBootMs[mark] = now + PaceMs;
-            _marks.Add(mark);
+            _nextBootMs[marker] = now + ScanIntervalMs;
+            _markers.Add(marker);
         }
 
-        _marks.UnionWith(starting);
-        if (_marks.Count == 0)
+        _markers.UnionWith(starting);
+        if (_markers.Count == 0)
         {
             return;
         }
 
-        var found = ProcessTable.WithVariable(Runs.MarkVariable, _marks).ToList();
+        var found = ProcessTable.WithVariable(Runs.MarkerVariable, _markers).ToList();
         foreach (var (pid, line) in found)
         {
             if (!_killed.Contains(pid))
             {
-                log.Say($"process {pid} is left over from a run that has ended and is killed ({line})");
+                log.Log($"process {pid} is left over from a run that has ended and is killed ({line})");
             }
 
             _ = Sys.Kill(pid, PosixSignals.Kill);
@@ -51,6 +51,6 @@ internal sealed class Strays(GuardLog log)
         // Remember the pids to log each only once: a process that waits for a disk dies only when the disk responds.
         _killed.Clear();
         _killed.UnionWith(found.Select(process => process.Pid));
-        _marks.Clear();
+        _markers.Clear();
     }
 }

@@ -20,7 +20,7 @@ public sealed record ClusterTime(long AtMs, TimeSpan Passed, bool IsAhead = fals
     /// </summary>
     public static readonly TimeSpan Leap = TimeSpan.FromDays(3);
 
-    public static readonly TimeSpan Patience = TimeSpan.FromHours(1);
+    public static readonly TimeSpan LeapConfirmationTime = TimeSpan.FromHours(1);
 
     /// <summary>
     /// No cluster is older than this. A machine without a clock battery boots with a much earlier time, which is discarded
@@ -37,7 +37,7 @@ public sealed record ClusterTime(long AtMs, TimeSpan Passed, bool IsAhead = fals
     public ClusterTime Follow(IEnumerable<long> clocksMs, long appliedMs, TimeSpan passed)
     {
         var now = Math.Max(NowMs(passed), appliedMs);
-        var clock = Middle(clocksMs, now);
+        var clock = Median(clocksMs, now);
         var isApart = Math.Abs(clock - now) > Leap.TotalMilliseconds && now >= _firstMs;
         TimeSpan? since = null;
         if (isApart)
@@ -46,7 +46,7 @@ public sealed record ClusterTime(long AtMs, TimeSpan Passed, bool IsAhead = fals
             since = isSameDirection ? ApartSince ?? passed : passed;
         }
 
-        var hasLasted = passed - since >= Patience;
+        var hasLasted = passed - since >= LeapConfirmationTime;
         return (clock < now, isApart && !hasLasted) switch
         {
             (true, _) => new ClusterTime(now, passed, IsAhead: true, since, hasLasted ? clock : null),
@@ -59,7 +59,7 @@ public sealed record ClusterTime(long AtMs, TimeSpan Passed, bool IsAhead = fals
     /// Returns the median, so that a few wrong clocks have no effect. With an even count, it picks the middle value closer to
     /// now.
     /// </summary>
-    private static long Middle(IEnumerable<long> clocksMs, long nowMs)
+    private static long Median(IEnumerable<long> clocksMs, long nowMs)
     {
         var all = clocksMs.Order().ToList();
         var (low, high) = (all[(all.Count - 1) / 2], all[all.Count / 2]);

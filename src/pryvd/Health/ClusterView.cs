@@ -19,26 +19,26 @@ public sealed record ClusterView
     /// <summary>The nodes that are expected to report, and since when.</summary>
     private ImmutableDictionary<NodeId, TimeSpan> Awaited { get; init; } = ImmutableDictionary<NodeId, TimeSpan>.Empty;
 
-    public static ClusterView Begin(TimeSpan now) => new(now);
+    public static ClusterView Create(TimeSpan now) => new(now);
 
     /// <summary>Records a report. A report that is older than the known one is ignored.</summary>
     /// <param name="now">When the report arrived.</param>
     /// <param name="applied">The leader's applied index.</param>
-    /// <param name="pace">Reports normally arrive at least this often. After a longer gap, the previous report says nothing about
+    /// <param name="reportInterval">Reports normally arrive at least this often. After a longer gap, the previous report says nothing about
     /// how far the node should be by now.</param>
-    public ClusterView Observe(NodeReport report, TimeSpan now, long applied = long.MaxValue, TimeSpan pace = default) =>
+    public ClusterView Observe(NodeReport report, TimeSpan now, long applied = long.MaxValue, TimeSpan reportInterval = default) =>
         Find(report.Node) is var known && known?.Run == report.Run && known.Sequence >= report.Sequence
             ? this
-            : this with { Nodes = Nodes.SetItem(report.Node, NodeView.Of(report, known, now) with { LeaderApplied = applied, Due = known is not null && now - known.HeardAt < pace ? known.LeaderApplied : applied }) };
+            : this with { Nodes = Nodes.SetItem(report.Node, NodeView.Create(report, known, now) with { LeaderApplied = applied, Due = known is not null && now - known.ReceivedAt < reportInterval ? known.LeaderApplied : applied }) };
 
     /// <summary>
     /// Excludes a period in which the leader itself was paused, so that it does not count as silence of any node.
     /// </summary>
-    public ClusterView Without(TimeSpan away) => this with
+    public ClusterView ExcludePause(TimeSpan pause) => this with
     {
-        ListeningSince = ListeningSince + away,
-        Nodes = Nodes.ToImmutableDictionary(node => node.Key, node => node.Value with { HeardAt = node.Value.HeardAt + away }),
-        Awaited = Awaited.ToImmutableDictionary(node => node.Key, node => node.Value + away),
+        ListeningSince = ListeningSince + pause,
+        Nodes = Nodes.ToImmutableDictionary(node => node.Key, node => node.Value with { ReceivedAt = node.Value.ReceivedAt + pause }),
+        Awaited = Awaited.ToImmutableDictionary(node => node.Key, node => node.Value + pause),
     };
 
     /// <summary>Sets the nodes that are expected to report. For newly added nodes, the wait starts now (H2).</summary>
@@ -51,7 +51,7 @@ public sealed record ClusterView
 
     /// <summary>Time since this leader last received a report from the node.</summary>
     public TimeSpan SilenceOf(NodeId node, TimeSpan now) =>
-        now - (Find(node) is { } known && known.HeardAt > ListeningSince ? known.HeardAt : ListeningSince);
+        now - (Find(node) is { } known && known.ReceivedAt > ListeningSince ? known.ReceivedAt : ListeningSince);
 
     /// <summary>The part of the silence during which the node was expected to report.</summary>
     public TimeSpan OverdueOf(NodeId node, TimeSpan now)

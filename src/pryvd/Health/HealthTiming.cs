@@ -14,7 +14,7 @@ public sealed record HealthTiming
     /// <summary>The maximum duration of a planned stop. After it, the node's instances fail over.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(60);
 
-    private HealthTiming(TimeSpan dead, TimeSpan former) => (Set, Dead) = (dead, former > dead ? former : dead);
+    private HealthTiming(TimeSpan dead, TimeSpan previous) => (Configured, Dead) = (dead, previous > dead ? previous : dead);
 
     /// <summary>
     /// Time without reports after which a node is dead: the setting, or a longer previous value that still applies.
@@ -22,7 +22,7 @@ public sealed record HealthTiming
     public TimeSpan Dead { get; }
 
     /// <summary>The configured dead timeout. Reports and new leases use it immediately when it is lowered.</summary>
-    private TimeSpan Set { get; }
+    private TimeSpan Configured { get; }
 
     /// <summary>
     /// Time without reports, equal to two missed ones, after which the leader suspects a node. This is not recorded.
@@ -33,22 +33,22 @@ public sealed record HealthTiming
     public TimeSpan Unreachable => 0.7 * Dead;
 
     /// <summary>How often a node reports.</summary>
-    public TimeSpan ReportInterval => Set / 5;
+    public TimeSpan ReportInterval => Configured / 5;
 
     /// <summary>How long the holder of a lease may run, on its own clock, from when it sent the report.</summary>
-    public TimeSpan LeaseTtl => Part(Set);
+    public TimeSpan LeaseTtl => LeaseShareOf(Configured);
 
     /// <summary>The longest lease that can be valid, whichever leader granted it.</summary>
-    public TimeSpan LongestLease => Part(Dead);
+    public TimeSpan MaxLease => LeaseShareOf(Dead);
 
-    public static HealthTiming Of(ClusterState state) => Of(
-        TimeSpan.FromMilliseconds(state.Settings.DeadTimeoutMs), TimeSpan.FromMilliseconds(state.Cluster?.FormerDeadTimeoutMs ?? 0));
+    public static HealthTiming From(ClusterState state) => From(
+        TimeSpan.FromMilliseconds(state.Settings.DeadTimeoutMs), TimeSpan.FromMilliseconds(state.Cluster?.PreviousDeadTimeoutMs ?? 0));
 
     /// <param name="deadTimeout">The configured value.</param>
-    /// <param name="former">A longer previous value that may still apply, or zero.</param>
-    public static HealthTiming Of(TimeSpan deadTimeout, TimeSpan former = default) => new(deadTimeout, former);
+    /// <param name="previous">A longer previous value that may still apply, or zero.</param>
+    public static HealthTiming From(TimeSpan deadTimeout, TimeSpan previous = default) => new(deadTimeout, previous);
 
-    private static TimeSpan Part(TimeSpan dead) => 0.8 * dead;
+    private static TimeSpan LeaseShareOf(TimeSpan dead) => 0.8 * dead;
 
     /// <summary>
     /// How long a fast clock must wait to be sure that a slow clock has measured the span. For a lease this equals the dead

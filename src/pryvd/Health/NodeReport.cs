@@ -44,7 +44,7 @@ public sealed record NodeReport
     public IReadOnlyList<WorkResult> Work { get; init; } = [];
 
     /// <summary>Replication positions of the instance copies that report one.</summary>
-    public ImmutableDictionary<InstanceId, Position> Positions { get; init; } = ImmutableDictionary<InstanceId, Position>.Empty;
+    public ImmutableDictionary<InstanceId, ReplicaPosition> Positions { get; init; } = ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
 
     public ImmutableDictionary<InstanceId, Restarts> Restarts { get; init; } = ImmutableDictionary<InstanceId, Restarts>.Empty;
 

@@ -11,7 +11,7 @@ public sealed record NodeView
     private static readonly TimeSpan OldAfter = TimeSpan.FromSeconds(30);
 
     /// <summary>When the report arrived.</summary>
-    public required TimeSpan HeardAt { get; init; }
+    public required TimeSpan ReceivedAt { get; init; }
 
     public required string Run { get; init; }
 
@@ -30,7 +30,7 @@ public sealed record NodeView
     public required ImmutableHashSet<InstanceId> Claimed { get; init; }
 
     /// <summary>The longest time that any claimed instance can still run, from when the report was sent; null when the node cannot tell.</summary>
-    public required TimeSpan? Held { get; init; }
+    public required TimeSpan? LeaseRemaining { get; init; }
 
     public required HomeList Homes { get; init; }
 
@@ -48,7 +48,7 @@ public sealed record NodeView
 
     public IReadOnlyList<WorkResult> Work { get; init; } = [];
 
-    public ImmutableDictionary<InstanceId, Position> Positions { get; init; } = ImmutableDictionary<InstanceId, Position>.Empty;
+    public ImmutableDictionary<InstanceId, ReplicaPosition> Positions { get; init; } = ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
 
     public ImmutableDictionary<InstanceId, Restarts> Restarts { get; init; } = ImmutableDictionary<InstanceId, Restarts>.Empty;
 
@@ -58,19 +58,19 @@ public sealed record NodeView
     /// The positions in the previous report. A copy's current position is compared with another copy's previous one, so that the
     /// order of reports does not matter.
     /// </summary>
-    public ImmutableDictionary<InstanceId, Position> FormerPositions { get; init; } = ImmutableDictionary<InstanceId, Position>.Empty;
+    public ImmutableDictionary<InstanceId, ReplicaPosition> PreviousPositions { get; init; } = ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
 
     /// <summary>The positions 30 to 60 seconds ago, or null if not known yet.</summary>
-    public ImmutableDictionary<InstanceId, Position>? OldPositions { get; init; }
+    public ImmutableDictionary<InstanceId, ReplicaPosition>? OldPositions { get; init; }
 
     /// <summary>The sample that becomes <see cref="OldPositions"/> next.</summary>
-    private (TimeSpan At, ImmutableDictionary<InstanceId, Position> Positions) Aging { get; init; }
+    private (TimeSpan At, ImmutableDictionary<InstanceId, ReplicaPosition> Positions) Aging { get; init; }
 
-    /// <param name="known">The node's view before this report.</param>
+    /// <param name="previous">The node's view before this report.</param>
     /// <param name="now">When the report arrived.</param>
-    public static NodeView Of(NodeReport report, NodeView? known, TimeSpan now) => WithOld(known, now, new()
+    public static NodeView Create(NodeReport report, NodeView? previous, TimeSpan now) => WithOldPositions(previous, now, new()
     {
-        HeardAt = now,
+        ReceivedAt = now,
         Run = report.Run,
         Sequence = report.Sequence,
         Capacity = report.Capacity,
@@ -79,8 +79,8 @@ public sealed record NodeView
         Differing = [.. report.Differing],
         IsPartial = report.IsPartial,
         Claimed = [.. report.Claims.Select(claim => claim.Instance)],
-        Held = report.Claims.All(claim => claim.Held is not null) ? report.Claims.Select(claim => claim.Held!.Value).DefaultIfEmpty().Max() : null,
-        Homes = (known?.Homes ?? HomeList.Empty).Then(report.Homes),
+        LeaseRemaining = report.Claims.All(claim => claim.Remaining is not null) ? report.Claims.Select(claim => claim.Remaining!.Value).DefaultIfEmpty().Max() : null,
+        Homes = (previous?.Homes ?? HomeList.Empty).Merge(report.Homes),
         Applied = report.Applied,
         Stopping = report.Stopping,
         MachineEnds = report.MachineEnds,
@@ -88,29 +88,29 @@ public sealed record NodeView
         Positions = report.Positions,
         Restarts = report.Restarts,
         Standbys = report.Standbys,
-        FormerPositions = known?.Positions ?? report.Positions,
+        PreviousPositions = previous?.Positions ?? report.Positions,
     });
 
-    private static NodeView WithOld(NodeView? known, TimeSpan now, NodeView next)
+    private static NodeView WithOldPositions(NodeView? previous, TimeSpan now, NodeView next)
     {
-        if (known is null)
+        if (previous is null)
         {
             return next with { Aging = (now, next.Positions) };
         }
 
-        if (now - known.Aging.At < OldAfter)
+        if (now - previous.Aging.At < OldAfter)
         {
-            return next with { OldPositions = known.OldPositions, Aging = known.Aging };
+            return next with { OldPositions = previous.OldPositions, Aging = previous.Aging };
         }
 
-        return next with { OldPositions = known.Aging.Positions, Aging = (now, next.Positions) };
+        return next with { OldPositions = previous.Aging.Positions, Aging = (now, next.Positions) };
     }
 
     /// <summary>
     /// Whether two reports are equivalent, ignoring values that always change. For the score, only zero or non-zero matters.
     /// </summary>
-    public bool SaysAlike(NodeView other) =>
+    public bool IsEquivalentTo(NodeView other) =>
         Capacity == other.Capacity && Score > 0 == other.Score > 0 && Tags.Equals(other.Tags)
         && Stopping == other.Stopping && MachineEnds == other.MachineEnds && Differing.SetEquals(other.Differing) && Claimed.SetEquals(other.Claimed)
-        && Homes.Mark == other.Homes.Mark && Homes.IsKnown == other.Homes.IsKnown;
+        && Homes.Hash == other.Homes.Hash && Homes.IsKnown == other.Homes.IsKnown;
 }

@@ -14,7 +14,7 @@ public static class Retirement
     /// However long a node has been dead by the cluster time, this leader must itself have missed it for this long, because
     /// clocks jump when all machines of a site were suspended.
     /// </summary>
-    private static readonly TimeSpan LeastMissed = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MinObservedSilence = TimeSpan.FromMinutes(10);
 
     /// <param name="afterMinutes">The policy; 0 for never.</param>
     /// <param name="dead">How long the node has been dead, by the cluster time.</param>
@@ -22,15 +22,15 @@ public static class Retirement
     public static bool IsDue(int afterMinutes, TimeSpan dead, TimeSpan missed)
     {
         var after = TimeSpan.FromMinutes(afterMinutes);
-        return afterMinutes > 0 && missed >= (after < LeastMissed ? after : LeastMissed) && (dead > missed ? dead : missed) >= after;
+        return afterMinutes > 0 && missed >= (after < MinObservedSilence ? after : MinObservedSilence) && (dead > missed ? dead : missed) >= after;
     }
 
     /// <summary>Returns why the dead node cannot be retired, or null if it can.</summary>
     /// <param name="votes">Whether its member is still a voter, because no other node could replace it.</param>
     public static string? Obstacle(ClusterState state, Node node, bool votes)
     {
-        var watched = Judge.Watched(state).ToList();
-        if (Judge.AreMany(watched.Count(other => other.IsSilent), watched.Count))
+        var watched = FailureDetector.Watched(state).ToList();
+        if (FailureDetector.AreMany(watched.Count(other => other.IsUnresponsive), watched.Count))
         {
             return "too many nodes are unresponsive, which may be a network failure. Decommission those that are gone";
         }

@@ -7,13 +7,13 @@ namespace Pryvd.HostNames;
 /// <param name="Head">Header and question, which the reply repeats byte for byte, because clients check their own spelling of the
 /// name.</param>
 /// <param name="Name">In lower case, without the trailing dot.</param>
-/// <param name="Problem">The error code if the query is invalid. All other fields may then be empty.</param>
+/// <param name="Error">The error code if the query is invalid. All other fields may then be empty.</param>
 /// <param name="EdnsSize">The client's maximum UDP payload size, or null if it does not use EDNS.</param>
-internal sealed record DnsQuery(ReadOnlyMemory<byte> Head, string Name, DnsType Type, DnsResult Problem, int? EdnsSize)
+internal sealed record DnsQuery(ReadOnlyMemory<byte> Head, string Name, DnsType Type, DnsResult Error, int? EdnsSize)
 {
     public const int HeaderBytes = 12;
 
-    private const int LongestName = 255;
+    private const int MaxNameBytes = 255;
     private const int PointerBits = 0xC0;
     private const ushort Internet = 1;
     private const ushort AnyClass = 255;
@@ -30,32 +30,32 @@ internal sealed record DnsQuery(ReadOnlyMemory<byte> Head, string Name, DnsType 
         var header = message[..HeaderBytes];
         if (((bytes[2] >> 3) & 0xF) != 0)
         {
-            return Wrong(header, DnsResult.NotImplemented);
+            return Invalid(header, DnsResult.NotImplemented);
         }
 
         var at = HeaderBytes;
         if (Number(bytes, 4) != 1 || ReadName(bytes, ref at) is not { } name || at + 4 > bytes.Length)
         {
-            return Wrong(header, DnsResult.FormatError);
+            return Invalid(header, DnsResult.FormatError);
         }
 
-        var (type, kind) = ((DnsType)Number(bytes, at), Number(bytes, at + 2));
+        var (type, queryClass) = ((DnsType)Number(bytes, at), Number(bytes, at + 2));
         var head = message[..(at += 4)];
         if (!TryReadRest(bytes, at, out var size, out var version))
         {
-            return Wrong(header, DnsResult.FormatError);
+            return Invalid(header, DnsResult.FormatError);
         }
 
-        var problem = DnsResult.BadVersion;
+        var error = DnsResult.BadVersion;
         if (version <= 0)
         {
-            problem = kind is Internet or AnyClass ? DnsResult.Ok : DnsResult.Refused;
+            error = queryClass is Internet or AnyClass ? DnsResult.Ok : DnsResult.Refused;
         }
 
-        return new DnsQuery(head, name, type, problem, size);
+        return new DnsQuery(head, name, type, error, size);
     }
 
-    private static DnsQuery Wrong(ReadOnlyMemory<byte> header, DnsResult problem) => new(header, "", 0, problem, null);
+    private static DnsQuery Invalid(ReadOnlyMemory<byte> header, DnsResult error) => new(header, "", 0, error, null);
 
     /// <summary>Compression pointers are invalid here, because no name precedes the question.</summary>
     private static string? ReadName(ReadOnlySpan<byte> bytes, ref int at)
@@ -67,7 +67,7 @@ internal sealed record DnsQuery(ReadOnlyMemory<byte> Head, string Name, DnsType 
             at++;
             if (length == 0)
             {
-                return at - start > LongestName ? null : name.ToString();
+                return at - start > MaxNameBytes ? null : name.ToString();
             }
 
             if (length > 63 || at + length > bytes.Length)
@@ -86,7 +86,7 @@ internal sealed record DnsQuery(ReadOnlyMemory<byte> Head, string Name, DnsType 
     private static bool TryReadRest(ReadOnlySpan<byte> bytes, int at, out int? size, out int version)
     {
         (size, version) = (null, 0);
-        for (var left = Number(bytes, 6) + Number(bytes, 8) + Number(bytes, 10); left > 0; left--)
+        for (var remaining = Number(bytes, 6) + Number(bytes, 8) + Number(bytes, 10); remaining > 0; remaining--)
         {
             if (!TrySkipName(bytes, ref at) || at + 10 > bytes.Length)
             {

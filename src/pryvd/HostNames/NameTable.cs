@@ -12,8 +12,8 @@ namespace Pryvd.HostNames;
 internal sealed class NameTable
 {
     /// <summary>Limits of the DNS wire format.</summary>
-    private const int LongestName = 253;
-    private const int LongestLabel = 63;
+    private const int MaxNameLength = 253;
+    private const int MaxLabelLength = 63;
 
     private readonly Dictionary<string, Entry> _building = new(StringComparer.Ordinal);
     private readonly FrozenSet<string> _zones;
@@ -23,7 +23,7 @@ internal sealed class NameTable
     /// Names that have other names below them. They exist but have no records (RFC 8020), because a resolver that gets NXDOMAIN
     /// for a name asks for none below it.
     /// </summary>
-    private readonly FrozenSet<string> _between;
+    private readonly FrozenSet<string> _emptyNonTerminals;
 
     /// <summary>Maps each per-user host pattern to its component.</summary>
     private readonly Dictionary<string, string> _components = new(StringComparer.Ordinal);
@@ -35,20 +35,20 @@ internal sealed class NameTable
     public NameTable(ClusterState state, IReadOnlyDictionary<string, IPAddress[]> addresses, Func<string, string, InstanceId?> homeOf)
     {
         _homeOf = homeOf;
-        var routes = RouteTable.Of(state);
-        var texts = state.Vars.InScope(VarScope.Cluster).Where(item => item.Name.Key.StartsWith(TextPrefix, StringComparison.Ordinal) && item is { IsSecret: false, Deleted: false }).ToList();
-        _zones = routes.Select(route => HostPattern.Zone(route.Host)).Concat(texts.Select(NameOf)).ToFrozenSet(StringComparer.Ordinal);
+        var routes = RouteTable.Build(state);
+        var txtVariables = state.Vars.InScope(VarScope.Cluster).Where(item => item.Name.Key.StartsWith(TextPrefix, StringComparison.Ordinal) && item is { IsSecret: false, Deleted: false }).ToList();
+        _zones = routes.Select(route => HostPattern.Zone(route.Host)).Concat(txtVariables.Select(NameOf)).ToFrozenSet(StringComparer.Ordinal);
         foreach (var route in routes)
         {
-            var host = HostPattern.Served(route.Host);
-            At(host);
-            At(HostPattern.Zone(route.Host));
+            var host = HostPattern.ToWildcard(route.Host);
+            GetOrAdd(host);
+            GetOrAdd(HostPattern.Zone(route.Host));
             foreach (var target in route.Targets.Count > 0 ? route.Targets : route.AllTargets.DistinctBy(target => target.Instance))
             {
                 Add(host, target, state.Running.Assignments.Find(target.Instance)?.Spec, addresses[target.Address]);
             }
 
-            if (HostPattern.IsOfUsers(route.Host))
+            if (HostPattern.IsPerUser(route.Host))
             {
                 // Prefer the component of the running instances, which keep their names even if the component now declares
                 // others.
@@ -65,9 +65,9 @@ internal sealed class NameTable
             }
         }
 
-        texts.ForEach(item => At(NameOf(item)).Texts.UnionWith(TextsOf(item.Json)));
+        txtVariables.ForEach(item => GetOrAdd(NameOf(item)).TxtValues.UnionWith(TxtValuesOf(item.Json)));
         _names = _building.ToFrozenDictionary(StringComparer.Ordinal);
-        _between = _names.Keys.SelectMany(HostPattern.Above).Select(HostPattern.Zone).ToFrozenSet(StringComparer.Ordinal);
+        _emptyNonTerminals = _names.Keys.SelectMany(HostPattern.MatchingWildcards).Select(HostPattern.Zone).ToFrozenSet(StringComparer.Ordinal);
     }
 
     private static string? OwnerOf(ClusterState state, string host) =>
@@ -81,7 +81,7 @@ internal sealed class NameTable
     private static string NameOf(ExtraVar item) => item.Name.Key[TextPrefix.Length..].ToLowerInvariant();
 
     /// <summary>Each line is one record, because a certificate for both a name and its wildcard needs two at once.</summary>
-    private static IEnumerable<string> TextsOf(string json) => ExtraVar.Bare(json).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+    private static IEnumerable<string> TxtValuesOf(string json) => ExtraVar.Unquote(json).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
     /// <summary>Returns the longest zone that contains the name, or null if this server has none.</summary>
     public string? ZoneOf(string name)
@@ -101,14 +101,14 @@ internal sealed class NameTable
     }
 
     /// <summary>Null for a name that does not exist.</summary>
-    public Entry? Find(string name) => _names.GetValueOrDefault(name) ?? HostPattern.Above(name).Select(pattern => Below(name, pattern)).FirstOrDefault(entry => entry is not null)
-        ?? (_between.Contains(name) ? new Entry() : null);
+    public Entry? Find(string name) => _names.GetValueOrDefault(name) ?? HostPattern.MatchingWildcards(name).Select(pattern => FindByPattern(name, pattern)).FirstOrDefault(entry => entry is not null)
+        ?? (_emptyNonTerminals.Contains(name) ? new Entry() : null);
 
     /// <summary>
     /// A user's name resolves to the user's home instance, or to no address while that is not serving. Names of unknown users do
     /// not exist.
     /// </summary>
-    private Entry? Below(string name, string pattern)
+    private Entry? FindByPattern(string name, string pattern)
     {
         if (!_components.TryGetValue(pattern, out var component))
         {
@@ -130,29 +130,29 @@ internal sealed class NameTable
     private void Add(string host, RouteTarget target, ComponentSpec? spec, IPAddress[] addresses)
     {
         var node = $"{target.Node}.{host}";
-        if (HostPattern.Is(host) || !IsName(node))
+        if (HostPattern.IsPattern(host) || !IsName(node))
         {
-            At(host).Addresses.UnionWith(addresses);
+            GetOrAdd(host).Addresses.UnionWith(addresses);
             return;
         }
 
         var service = (node, target.Port);
-        At(host).Addresses.UnionWith(addresses);
-        At(host).Services.Add(service);
-        foreach (var port in spec?.Routes.Where(route => HostPattern.Served(HostPattern.Of(route.Host, target.Instance)) == host).Select(route => route.Port) ?? [])
+        GetOrAdd(host).Addresses.UnionWith(addresses);
+        GetOrAdd(host).Services.Add(service);
+        foreach (var port in spec?.Routes.Where(route => HostPattern.ToWildcard(HostPattern.ForInstance(route.Host, target.Instance)) == host).Select(route => route.Port) ?? [])
         {
-            At($"_{port}._tcp.{host}").Services.Add(service);
+            GetOrAdd($"_{port}._tcp.{host}").Services.Add(service);
         }
 
         if (!_zones.Contains(node))
         {
-            At(node).Addresses.UnionWith(addresses);
+            GetOrAdd(node).Addresses.UnionWith(addresses);
         }
     }
 
-    private static bool IsName(string name) => name.Length <= LongestName && name.Split('.').All(label => label.Length is > 0 and <= LongestLabel);
+    private static bool IsName(string name) => name.Length <= MaxNameLength && name.Split('.').All(label => label.Length is > 0 and <= MaxLabelLength);
 
-    private Entry At(string name)
+    private Entry GetOrAdd(string name)
     {
         if (!_building.TryGetValue(name, out var entry))
         {
@@ -169,6 +169,6 @@ internal sealed class NameTable
 
         public HashSet<(string Target, int Port)> Services { get; } = [];
 
-        public HashSet<string> Texts { get; } = [];
+        public HashSet<string> TxtValues { get; } = [];
     }
 }

@@ -14,31 +14,31 @@ namespace Pryvd.Hosting;
 /// </summary>
 internal sealed class BackgroundSink : ILogEventSink, IDisposable
 {
-    private const int MostWaiting = 4 << 20;
+    private const int MaxBufferedBytes = 4 << 20;
 
     /// <summary>The higher buffer limit that applies to audit and security entries.</summary>
-    private const int MostWithAudit = 16 << 20;
+    private const int MaxBufferedBytesForAudit = 16 << 20;
 
-    private const int KeptRoom = 256 << 10;
+    private const int RetainedCapacity = 256 << 10;
 
     /// <summary>How long entries are collected before they are written.</summary>
-    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan BatchWindow = TimeSpan.FromMilliseconds(20);
 
     /// <summary>How long Dispose waits for the remaining entries, because the reader of the output may be gone.</summary>
-    private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(3);
 
-    private static readonly MessageTemplate Missing = new MessageTemplateParser().Parse(
+    private static readonly MessageTemplate DroppedTemplate = new MessageTemplateParser().Parse(
         "{Missing} entries of the log are missing here, {Audit} of them for audit or security: the output could not keep up");
 
     private readonly object _gate = new();
     private readonly ITextFormatter _formatter;
     private readonly Action<ReadOnlySpan<byte>> _output;
-    private readonly MemoryStream _waiting = new();
+    private readonly MemoryStream _buffer = new();
     private readonly StreamWriter _text;
     private readonly Thread _thread;
-    private int _missing;
-    private int _missingAudit;
-    private DateTimeOffset _missingUntil;
+    private int _dropped;
+    private int _droppedAudit;
+    private DateTimeOffset _lastDroppedAt;
     private bool _stopped;
 
     /// <param name="output">Receives complete lines.</param>
@@ -46,7 +46,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
     {
         _formatter = formatter;
         _output = output;
-        _text = new StreamWriter(_waiting, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false));
+        _text = new StreamWriter(_buffer, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false));
         _thread = BackgroundThread.Start("log", Run);
     }
 
@@ -58,17 +58,17 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         var isAudit = LogText.CategoryOf(logEvent) is LogCategory.Audit or LogCategory.Security;
         lock (_gate)
         {
-            var before = _waiting.Length;
-            if (before >= (isAudit ? MostWithAudit : MostWaiting))
+            var before = _buffer.Length;
+            if (before >= (isAudit ? MaxBufferedBytesForAudit : MaxBufferedBytes))
             {
-                _missing++;
-                _missingAudit += isAudit ? 1 : 0;
-                _missingUntil = logEvent.Timestamp;
+                _dropped++;
+                _droppedAudit += isAudit ? 1 : 0;
+                _lastDroppedAt = logEvent.Timestamp;
                 return;
             }
 
             AddText(logEvent, before);
-            if (before == 0 || _waiting.Length >= MostWaiting)
+            if (before == 0 || _buffer.Length >= MaxBufferedBytes)
             {
                 Monitor.PulseAll(_gate);
             }
@@ -84,7 +84,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
             Monitor.PulseAll(_gate);
         }
 
-        _ = _thread.Join(Farewell);
+        _ = _thread.Join(FlushTimeout);
     }
 
     /// <param name="before">The buffer length before this entry.</param>
@@ -99,7 +99,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         {
             // Discard the partial line, which would corrupt the next one.
             _text.Flush();
-            _waiting.SetLength(before);
+            _buffer.SetLength(before);
             throw;
         }
     }
@@ -121,39 +121,39 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         Clear(taken);
         lock (_gate)
         {
-            while (_waiting.Length == 0 && !_stopped)
+            while (_buffer.Length == 0 && !_stopped)
             {
                 Monitor.Wait(_gate);
             }
 
-            var until = Environment.TickCount64 + (long)Moment.TotalMilliseconds;
-            while (!_stopped && _waiting.Length < MostWaiting && until - Environment.TickCount64 is > 0 and var left)
+            var until = Environment.TickCount64 + (long)BatchWindow.TotalMilliseconds;
+            while (!_stopped && _buffer.Length < MaxBufferedBytes && until - Environment.TickCount64 is > 0 and var remainingMs)
             {
-                Monitor.Wait(_gate, (int)left);
+                Monitor.Wait(_gate, (int)remainingMs);
             }
 
-            AddMissing();
-            _waiting.WriteTo(taken);
-            Clear(_waiting);
+            AddDroppedNotice();
+            _buffer.WriteTo(taken);
+            Clear(_buffer);
             return taken.Length > 0;
         }
     }
 
     /// <summary>The notice goes at the end, because entries were dropped only after the buffer had filled.</summary>
-    private void AddMissing()
+    private void AddDroppedNotice()
     {
-        if (_missing > 0)
+        if (_dropped > 0)
         {
-            LogEventProperty[] counts = [new("Missing", new ScalarValue(_missing)), new("Audit", new ScalarValue(_missingAudit))];
-            AddText(new LogEvent(_missingUntil, LogEventLevel.Warning, exception: null, Missing, counts), _waiting.Length);
-            (_missing, _missingAudit) = (0, 0);
+            LogEventProperty[] counts = [new("Missing", new ScalarValue(_dropped)), new("Audit", new ScalarValue(_droppedAudit))];
+            AddText(new LogEvent(_lastDroppedAt, LogEventLevel.Warning, exception: null, DroppedTemplate, counts), _buffer.Length);
+            (_dropped, _droppedAudit) = (0, 0);
         }
     }
 
     private static void Clear(MemoryStream text)
     {
         text.SetLength(0);
-        text.Capacity = Math.Min(text.Capacity, KeptRoom);
+        text.Capacity = Math.Min(text.Capacity, RetainedCapacity);
     }
 
     private void Write(MemoryStream taken)

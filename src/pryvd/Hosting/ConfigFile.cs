@@ -17,7 +17,7 @@ internal sealed class ConfigFile
     private readonly string _name;
     private readonly YamlParser _parser;
     private readonly List<Setting> _settings = [];
-    private readonly List<ConfigProblem> _problems = [];
+    private readonly List<ConfigError> _errors = [];
 
     private ConfigFile(string name, string text)
     {
@@ -26,7 +26,7 @@ internal sealed class ConfigFile
     }
 
     /// <param name="name">The file's name, for messages.</param>
-    public static (IReadOnlyList<Setting> Settings, IReadOnlyList<ConfigProblem> Problems) Read(string name, string text)
+    public static (IReadOnlyList<Setting> Settings, IReadOnlyList<ConfigError> Problems) Read(string name, string text)
     {
         if (IsEmpty(text))
         {
@@ -36,7 +36,7 @@ internal sealed class ConfigFile
         var file = new ConfigFile(name, text);
         if (text.Length > MaxLength)
         {
-            return ([], [new ConfigProblem(name, $"the file has {text.Length} characters; at most {MaxLength} are read.")]);
+            return ([], [new ConfigError(name, $"the file has {text.Length} characters; at most {MaxLength} are read.")]);
         }
 
         try
@@ -45,10 +45,10 @@ internal sealed class ConfigFile
         }
         catch (YamlException e)
         {
-            file._problems.Add(new ConfigProblem(file.Where(e.Start), $"this is not YAML: {e.Message}"));
+            file._errors.Add(new ConfigError(file.Where(e.Start), $"this is not YAML: {e.Message}"));
         }
 
-        return (file._settings, file._problems);
+        return (file._settings, file._errors);
     }
 
     /// <summary>Whether the file has only comments, as installed by the package. The parser is then skipped.</summary>
@@ -88,7 +88,7 @@ internal sealed class ConfigFile
     {
         while (!_parser.TryConsume<MappingEnd>(out _))
         {
-            var known = _parser.TryConsume<Scalar>(out var key) ? FindKey(key) : RefuseKey();
+            var known = _parser.TryConsume<Scalar>(out var key) ? FindKey(key) : RejectKey();
             if (known is null)
             {
                 _parser.SkipThisAndNestedEvents();
@@ -99,7 +99,7 @@ internal sealed class ConfigFile
         }
     }
 
-    private SettingKey? RefuseKey()
+    private SettingKey? RejectKey()
     {
         Report(_parser.Current!, "a key must be a word.");
         _parser.SkipThisAndNestedEvents();
@@ -111,7 +111,7 @@ internal sealed class ConfigFile
         var known = SettingKey.All.FirstOrDefault(candidate => candidate.Key == key.Value);
         if (known is null)
         {
-            Report(key, $"unknown key '{key.Value}'.{Nearest.Hint(key.Value, SettingKey.All.Select(candidate => candidate.Key))}");
+            Report(key, $"unknown key '{key.Value}'.{SpellingSuggestion.Hint(key.Value, SettingKey.All.Select(candidate => candidate.Key))}");
             return null;
         }
 
@@ -126,12 +126,12 @@ internal sealed class ConfigFile
 
     private void ReadValue(SettingKey key)
     {
-        var items = (key.Shape, _parser.Current) switch
+        var items = (key.Kind, _parser.Current) switch
         {
-            (SettingShape.Text or SettingShape.Path, Scalar) => [ReadText(key.Key)],
-            (SettingShape.List, SequenceStart) => ReadList(key.Key),
-            (SettingShape.Map, MappingStart) => ReadMap(key.Key),
-            _ => RefuseValue(key),
+            (SettingKind.Text or SettingKind.Path, Scalar) => [ReadText(key.Key)],
+            (SettingKind.List, SequenceStart) => ReadList(key.Key),
+            (SettingKind.Map, MappingStart) => ReadMap(key.Key),
+            _ => RejectValue(key),
         };
         _settings.Add(new Setting(key.Key, items.OfType<SettingItem>().ToList()));
     }
@@ -164,7 +164,7 @@ internal sealed class ConfigFile
 
     private SettingItem? ReadText(string key)
     {
-        if (_parser.TryConsume<Scalar>(out var scalar) && !IsNothing(scalar))
+        if (_parser.TryConsume<Scalar>(out var scalar) && !IsNull(scalar))
         {
             return new SettingItem(scalar.Value, Where(scalar.Start));
         }
@@ -178,12 +178,12 @@ internal sealed class ConfigFile
         return null;
     }
 
-    private List<SettingItem?> RefuseValue(SettingKey key)
+    private List<SettingItem?> RejectValue(SettingKey key)
     {
-        var expected = key.Shape switch
+        var expected = key.Kind switch
         {
-            SettingShape.List => "a list (one '- value' per line)",
-            SettingShape.Map => "names with values (one 'name: value' per line)",
+            SettingKind.List => "a list (one '- value' per line)",
+            SettingKind.Map => "names with values (one 'name: value' per line)",
             _ => "one value",
         };
         Report(_parser.Current!, $"'{key.Key}' needs {expected}.");
@@ -191,9 +191,9 @@ internal sealed class ConfigFile
         return [];
     }
 
-    private static bool IsNothing(Scalar scalar) => scalar is { Style: ScalarStyle.Plain, Value: "" or "~" or "null" };
+    private static bool IsNull(Scalar scalar) => scalar is { Style: ScalarStyle.Plain, Value: "" or "~" or "null" };
 
-    private void Report(ParsingEvent at, string message) => _problems.Add(new ConfigProblem(Where(at.Start), message));
+    private void Report(ParsingEvent at, string message) => _errors.Add(new ConfigError(Where(at.Start), message));
 
     private string Where(Mark mark) => $"{_name}:{mark.Line}:{mark.Column}";
 }

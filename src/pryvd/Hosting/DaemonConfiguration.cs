@@ -8,7 +8,7 @@ namespace Pryvd.Hosting;
 public static class DaemonConfiguration
 {
     private const string ConfigVariable = "PRYVD_CONFIG";
-    private const int MostBytesOfACharacter = 3;
+    private const int MaxBytesPerCharacter = 3;
 
     /// <summary>Loads the daemon's options.</summary>
     /// <param name="configFile">From --config; null for PRYVD_CONFIG, else the default file, which may be missing.</param>
@@ -25,31 +25,31 @@ public static class DaemonConfiguration
             .Select(key => FromFlag(key, flags) ?? FromVariable(key, environment) ?? file.Settings.FirstOrDefault(s => s.Key == key.Key))
             .OfType<Setting>()
             .ToDictionary(setting => setting.Key);
-        return OptionsJudge.Judge(merged, file.Problems, Environment.MachineName);
+        return OptionsValidator.Validate(merged, file.Problems, Environment.MachineName);
     }
 
     /// <summary>Validates one file as if it were the only source. Used by check-config.</summary>
     public static ConfigResult Check(string configFile)
     {
-        var (settings, problems) = ReadFile(configFile);
-        return OptionsJudge.Judge(settings.ToDictionary(setting => setting.Key), problems, Environment.MachineName);
+        var (settings, errors) = ReadFile(configFile);
+        return OptionsValidator.Validate(settings.ToDictionary(setting => setting.Key), errors, Environment.MachineName);
     }
 
-    private static (IReadOnlyList<Setting> Settings, IReadOnlyList<ConfigProblem> Problems) ReadFile(string path)
+    private static (IReadOnlyList<Setting> Settings, IReadOnlyList<ConfigError> Problems) ReadFile(string path)
     {
         try
         {
-            if (BoundedFile.Read(path, MostBytesOfACharacter * ConfigFile.MaxLength) is not { } bytes)
+            if (BoundedFile.Read(path, MaxBytesPerCharacter * ConfigFile.MaxLength) is not { } bytes)
             {
-                return ([], [new ConfigProblem(path, $"the file has more than {ConfigFile.MaxLength} characters, which is the limit.")]);
+                return ([], [new ConfigError(path, $"the file has more than {ConfigFile.MaxLength} characters, which is the limit.")]);
             }
 
-            var (text, problem) = FileText.Of(bytes);
-            return text is null ? ([], [new ConfigProblem(path, $"the file {problem}")]) : ConfigFile.Read(path, text);
+            var (text, error) = FileText.Decode(bytes);
+            return text is null ? ([], [new ConfigError(path, $"the file {error}")]) : ConfigFile.Read(path, text);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return ([], [new ConfigProblem(path, Directory.Exists(path) ? "it is a directory; name a file" : $"the file cannot be read: {e.Message}")]);
+            return ([], [new ConfigError(path, Directory.Exists(path) ? "it is a directory; name a file" : $"the file cannot be read: {e.Message}")]);
         }
     }
 
@@ -66,22 +66,22 @@ public static class DaemonConfiguration
             return null;
         }
 
-        var isMany = key.Shape is SettingShape.List or SettingShape.Map;
+        var isMany = key.Kind is SettingKind.List or SettingKind.Map;
         string[] values = isMany ? value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) : [value];
         return new Setting(key.Key, values.Select(one => new SettingItem(Resolve(key, one), key.Variable)).ToList());
     }
 
     private static string Resolve(SettingKey key, string value) =>
-        key.Shape == SettingShape.Path && value.Length > 0 ? Path.GetFullPath(value) : value;
+        key.Kind == SettingKind.Path && value.Length > 0 ? Path.GetFullPath(value) : value;
 }
 
 /// <summary>Either the options or all errors that were found, never both.</summary>
-public sealed record ConfigResult(DaemonOptions? Options, IReadOnlyList<ConfigProblem> Problems);
+public sealed record ConfigResult(DaemonOptions? Options, IReadOnlyList<ConfigError> Errors);
 
 /// <summary>An error in the configuration.</summary>
 /// <param name="Where">File, line and column, or the flag, or the variable.</param>
 /// <param name="Message">What is wrong and what is expected.</param>
-public sealed record ConfigProblem(string Where, string Message)
+public sealed record ConfigError(string Where, string Message)
 {
     public override string ToString() => $"{Where}: {Message}";
 }

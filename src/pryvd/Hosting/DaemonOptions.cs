@@ -43,7 +43,7 @@ public sealed record DaemonOptions
     public required IReadOnlyDictionary<string, string> Tags { get; init; }
 
     /// <summary>The node's duties. They are reported to the cluster as tags.</summary>
-    public IReadOnlyList<Duty> Duties { get; init; } = Model.Duties.Usual;
+    public IReadOnlyList<Duty> Duties { get; init; } = Model.Duties.Defaults;
 
     /// <summary>All tags that the node reports, including its duties.</summary>
     public TagSet ReportedTags => TagSet.From(Tags.Concat(Model.Duties.TagsOf(Duties)));

@@ -22,20 +22,20 @@ internal static class DataVersion
 
     /// <summary>Checks that this build supports the folder's format, and records this release in it.</summary>
     /// <exception cref="StartupException">A newer release wrote the folder, or the version file is damaged.</exception>
-    public static void Claim(string folder, string program)
+    public static void Claim(string folder, string release)
     {
         var path = Path.Combine(folder, FileName);
         var (format, last) = File.Exists(path) ? Read(path) : (0, "");
         if (format > Format)
         {
             throw new StartupException(
-                $"{folder} was last used by pryvd {last}, whose data has format {format}; this is pryvd {program}, which knows formats up to {Format}. Nothing was changed. "
-                + $"Install pryvd {last} or a newer one. To go back to {program} instead, where the other nodes run it: {StateAnew.HowTo(folder)}");
+                $"{folder} was last used by pryvd {last}, whose data has format {format}; this is pryvd {release}, which knows formats up to {Format}. Nothing was changed. "
+                + $"Install pryvd {last} or a newer one. To go back to {release} instead, where the other nodes run it: {ResyncAdvice.HowTo(folder)}");
         }
 
-        if ((format, last) != (Format, program))
+        if ((format, last) != (Format, release))
         {
-            DurableFile.Write(path, Encoding.UTF8.GetBytes(new JsonObject { ["format"] = Format, ["program"] = program }.ToJsonString()), Readable);
+            DurableFile.Write(path, Encoding.UTF8.GetBytes(new JsonObject { ["format"] = Format, ["program"] = release }.ToJsonString()), Readable);
         }
     }
 
@@ -43,8 +43,8 @@ internal static class DataVersion
     {
         try
         {
-            var mark = JsonNode.Parse(File.ReadAllBytes(path));
-            return ((int)mark!["format"]!, (string?)mark["program"] ?? throw new FormatException("it names no program."));
+            var json = JsonNode.Parse(File.ReadAllBytes(path));
+            return ((int)json!["format"]!, (string?)json["program"] ?? throw new FormatException("it names no program."));
         }
         catch (Exception damage) when (damage is JsonException or NullReferenceException or InvalidOperationException or FormatException)
         {

@@ -4,17 +4,17 @@ namespace Pryvd.Hosting;
 /// <param name="At">In terms of <see cref="Environment.TickCount64"/>.</param>
 public readonly record struct Deadline(long At)
 {
-    public TimeSpan Left => TimeSpan.FromMilliseconds(Math.Max(0, At - Environment.TickCount64));
+    public TimeSpan Remaining => TimeSpan.FromMilliseconds(Math.Max(0, At - Environment.TickCount64));
 
-    public bool IsOver => At <= Environment.TickCount64;
+    public bool IsExpired => At <= Environment.TickCount64;
 
-    public static Deadline In(TimeSpan patience) =>
-        new(Environment.TickCount64 + (long)Math.Clamp(patience.TotalMilliseconds, 0, int.MaxValue));
+    public static Deadline In(TimeSpan timeout) =>
+        new(Environment.TickCount64 + (long)Math.Clamp(timeout.TotalMilliseconds, 0, int.MaxValue));
 
     /// <summary>Derives the deadline for a call that has just arrived.</summary>
     /// <param name="call">The caller's deadline in UTC, or <see cref="DateTime.MaxValue"/> for none.</param>
     /// <param name="margin">Time reserved to reply before the caller gives up.</param>
-    /// <param name="otherwise">The timeout to use if the caller has no deadline.</param>
-    public static Deadline Of(DateTime call, TimeSpan margin, TimeSpan otherwise) =>
-        In(call == DateTime.MaxValue ? otherwise : call - DateTime.UtcNow - margin);
+    /// <param name="fallback">The timeout to use if the caller has no deadline.</param>
+    public static Deadline FromCall(DateTime call, TimeSpan margin, TimeSpan fallback) =>
+        In(call == DateTime.MaxValue ? fallback : call - DateTime.UtcNow - margin);
 }

@@ -10,7 +10,7 @@ namespace Pryvd.Hosting;
 /// </summary>
 public static class DurableFile
 {
-    private const string TemporaryEnd = ".tmp";
+    private const string TemporarySuffix = ".tmp";
 
     /// <summary>Replaces the content of <paramref name="path"/> through a temporary file next to it.</summary>
     /// <param name="mode">The permissions, subject to the umask.</param>
@@ -18,13 +18,13 @@ public static class DurableFile
     /// <exception cref="IOException">The write failed; the old content is still there.</exception>
     public static void Write(string path, ReadOnlySpan<byte> content, UnixFileMode mode, Action<string>? finish = null)
     {
-        var temporary = path + TemporaryEnd;
+        var temporary = path + TemporarySuffix;
         for (var tries = 1; !TryWriteNew(temporary, content, mode, tries); tries++)
         {
         }
 
         finish?.Invoke(temporary);
-        Reserve.For(() => File.Move(temporary, path, overwrite: true));
+        DiskReserve.RetryIfFull(() => File.Move(temporary, path, overwrite: true));
         Flush(FolderOf(path));
     }
 
@@ -45,7 +45,7 @@ public static class DurableFile
     /// <summary>Creates a folder that only its owner can access, including any missing parents.</summary>
     public static void CreateFolder(string path)
     {
-        Reserve.For(() => _ = OperatingSystem.IsWindows()
+        DiskReserve.RetryIfFull(() => _ = OperatingSystem.IsWindows()
             ? Directory.CreateDirectory(path)
             : Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute));
         Flush(FolderOf(path));
@@ -95,7 +95,7 @@ public static class DurableFile
             WriteNew(path, content, mode);
             return true;
         }
-        catch (IOException failure) when (Reserve.Helps(failure, tries))
+        catch (IOException failure) when (DiskReserve.TryReleaseFor(failure, tries))
         {
             return false;
         }
@@ -103,7 +103,7 @@ public static class DurableFile
 
     private static void WriteNew(string path, ReadOnlySpan<byte> content, UnixFileMode mode)
     {
-        using var stream = new FileStream(path, ClosedFile.ToWrite(FileMode.CreateNew, mode));
+        using var stream = new FileStream(path, PrivateFile.WriteOptions(FileMode.CreateNew, mode));
         stream.Write(content);
         stream.Flush();
         Flush(stream.SafeFileHandle, path);

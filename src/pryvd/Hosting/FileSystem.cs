@@ -17,15 +17,15 @@ internal static class FileSystem
     private const int AvailableFilesOffset = 56;
 
     private const string Mounts = "/proc/self/mountinfo";
-    private const int PointAt = 4;
-    private const int OptionsAt = 5;
+    private const int MountPointField = 4;
+    private const int OptionsField = 5;
 
     /// <summary>Returns the size and the free space, excluding the blocks that are reserved for root.</summary>
     /// <exception cref="IOException">statvfs failed.</exception>
     public static DiskSpace SpaceOf(string path)
     {
         var record = new byte[RecordBytes];
-        if (Libc.DescribeFileSystem(path, record) != 0)
+        if (Libc.Statvfs(path, record) != 0)
         {
             throw new IOException($"The file system of {path} could not be read: {Libc.LastError()}.");
         }
@@ -42,7 +42,7 @@ internal static class FileSystem
         : null;
 
     /// <summary>Returns an explanation if the path is on a noexec mount, otherwise null.</summary>
-    public static string? WhyNotExecutable(string path) => MountOf(path) is { IsWithoutPrograms: true } mount
+    public static string? WhyNotExecutable(string path) => MountOf(path) is { IsNoExec: true } mount
         ? $"{mount.Point} is mounted with noexec. Mount it without that option ('mount -o remount,exec {mount.Point}' and /etc/fstab), or give pryvd a data folder elsewhere"
         : null;
 
@@ -53,14 +53,14 @@ internal static class FileSystem
     internal static Mount? Find(IEnumerable<string> lines, string path)
     {
         Mount? found = null;
-        foreach (var fields in lines.Select(line => line.Split(' ')).Where(fields => fields.Length > OptionsAt))
+        foreach (var fields in lines.Select(line => line.Split(' ')).Where(fields => fields.Length > OptionsField))
         {
-            var point = fields[PointAt].Replace("\\040", " ", StringComparison.Ordinal);
+            var point = fields[MountPointField].Replace("\\040", " ", StringComparison.Ordinal);
             if ((path == point || point == "/" || path.StartsWith(point + "/", StringComparison.Ordinal)) && point.Length >= (found?.Point.Length ?? 0))
             {
                 // The first list has the options of this mount. The last has those of the whole file system, which the kernel may
                 // turn read-only.
-                string[] options = [.. fields[OptionsAt].Split(','), .. fields[^1].Split(',')];
+                string[] options = [.. fields[OptionsField].Split(','), .. fields[^1].Split(',')];
                 found = new Mount(point, options.Contains("ro") || options.Contains("emergency_ro"), options.Contains("noexec"));
             }
         }
@@ -69,5 +69,5 @@ internal static class FileSystem
     }
 
     /// <param name="Point">The mount point.</param>
-    internal sealed record Mount(string Point, bool IsReadOnly, bool IsWithoutPrograms);
+    internal sealed record Mount(string Point, bool IsReadOnly, bool IsNoExec);
 }

@@ -12,7 +12,7 @@ internal sealed class JournalFormatter(ITextFormatter lines) : ITextFormatter
     private const string StreamVariable = "JOURNAL_STREAM";
 
     /// <summary>Uses a terse format, because the journal records time and level itself and is read by humans.</summary>
-    public static JournalFormatter Of(LogFormat format) =>
+    public static JournalFormatter Create(LogFormat format) =>
         new(format == LogFormat.Text ? new TextLineFormatter(colours: false, hasTime: false) : new JsonLineFormatter(isTerse: true));
 
     public void Format(LogEvent logEvent, TextWriter output)
@@ -36,12 +36,12 @@ internal sealed class JournalFormatter(ITextFormatter lines) : ITextFormatter
     /// <summary>
     /// Whether the file descriptor is connected to journald. It may have been redirected since systemd set JOURNAL_STREAM.
     /// </summary>
-    public static bool IsRead(int descriptor) =>
-        Environment.GetEnvironmentVariable(StreamVariable) is { } stream && IsRead(stream, File.ResolveLinkTarget($"/proc/self/fd/{descriptor}", returnFinalTarget: false)?.Name);
+    public static bool IsJournal(int descriptor) =>
+        Environment.GetEnvironmentVariable(StreamVariable) is { } stream && IsJournal(stream, File.ResolveLinkTarget($"/proc/self/fd/{descriptor}", returnFinalTarget: false)?.Name);
 
     /// <param name="stream">The value of JOURNAL_STREAM: device and inode.</param>
     /// <param name="file">The link target of the file descriptor.</param>
-    public static bool IsRead(string stream, string? file) => stream.Split(':') is [_, var inode] && file == $"socket:[{inode}]";
+    public static bool IsJournal(string stream, string? file) => stream.Split(':') is [_, var inode] && file == $"socket:[{inode}]";
 
     public static string PriorityOf(LogEventLevel level) => level switch
     {

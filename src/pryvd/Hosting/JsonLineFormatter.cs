@@ -12,14 +12,14 @@ namespace Pryvd.Hosting;
 /// they are searched by property.</param>
 internal sealed class JsonLineFormatter(bool isTerse = false) : ITextFormatter
 {
-    private const int LongestTime = 33;
+    private const int MaxTimeLength = 33;
 
     private static readonly JsonValueFormatter Values = new(typeTagName: null);
 
     public void Format(LogEvent logEvent, TextWriter output)
     {
         output.Write("{\"time\":\"");
-        Span<char> time = stackalloc char[LongestTime];
+        Span<char> time = stackalloc char[MaxTimeLength];
         logEvent.Timestamp.UtcDateTime.TryFormat(time, out var characters, "O", CultureInfo.InvariantCulture);
         output.Write(time[..characters]);
         output.Write("\",\"level\":\"");
@@ -28,10 +28,10 @@ internal sealed class JsonLineFormatter(bool isTerse = false) : ITextFormatter
         JsonValueFormatter.WriteQuotedJsonString(LogText.CategoryOf(logEvent), output);
         output.Write(",\"message\":");
         JsonValueFormatter.WriteQuotedJsonString(LogText.MessageOf(logEvent), output);
-        if (WholeEntry.Of(logEvent) is { } whole)
+        if (CompactLogEntry.From(logEvent) is { } preformatted)
         {
             output.Write(",\"properties\":{");
-            whole.WriteProperties(output);
+            preformatted.WriteProperties(output);
             output.Write('}');
         }
         else
@@ -53,7 +53,7 @@ internal sealed class JsonLineFormatter(bool isTerse = false) : ITextFormatter
         var separator = ",\"properties\":{";
         foreach (var (name, value) in logEvent.Properties)
         {
-            if (name == LogCategory.Property || (isTerse && IsSaid(name, logEvent.MessageTemplate)))
+            if (name == LogCategory.Property || (isTerse && IsRedundant(name, logEvent.MessageTemplate)))
             {
                 continue;
             }
@@ -69,6 +69,6 @@ internal sealed class JsonLineFormatter(bool isTerse = false) : ITextFormatter
     }
 
     /// <summary>The source context is redundant too, because it is always pryvd.</summary>
-    private static bool IsSaid(string name, MessageTemplate template) =>
-        name == Constants.SourceContextPropertyName || template.Tokens.Any(token => token is PropertyToken said && said.PropertyName == name);
+    private static bool IsRedundant(string name, MessageTemplate template) =>
+        name == Constants.SourceContextPropertyName || template.Tokens.Any(token => token is PropertyToken property && property.PropertyName == name);
 }

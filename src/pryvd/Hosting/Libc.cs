@@ -20,19 +20,19 @@ internal static class Libc
     public const int CloseOnExec = 0x80000;
 
     /// <summary>O_PATH: refers to the file without opening it, so there is no effect on a device or a pipe.</summary>
-    public const int OnlyLook = 0x200000;
+    public const int PathOnly = 0x200000;
 
     /// <summary>O_NOFOLLOW: does not follow a symbolic link. The value depends on the architecture.</summary>
     public static readonly int NoFollow = RuntimeInformation.ProcessArchitecture is Architecture.Arm64 or Architecture.Arm or Architecture.Ppc64le ? 0x8000 : 0x20000;
 
     /// <summary>AT_SYMLINK_NOFOLLOW, for calls that would otherwise follow a symbolic link.</summary>
-    public const int LinkItself = 0x100;
+    public const int SymlinkNoFollow = 0x100;
 
     /// <summary>FALLOC_FL_KEEP_SIZE: allocating beyond the end of a file does not change its length.</summary>
     public const int KeepSize = 1;
 
     /// <summary>FALLOC_FL_PUNCH_HOLE: the range reads as zeros and no longer uses disk space.</summary>
-    public const int MakeHole = KeepSize | 2;
+    public const int PunchHole = KeepSize | 2;
 
     /// <summary>ENOENT.</summary>
     public const int NoSuchFile = 2;
@@ -59,7 +59,7 @@ internal static class Libc
     [DllImport(Library, EntryPoint = "posix_fallocate")]
     public static extern int Allocate(SafeFileHandle file, long offset, long length);
 
-    /// <param name="mode"><see cref="KeepSize"/> or <see cref="MakeHole"/>.</param>
+    /// <param name="mode"><see cref="KeepSize"/> or <see cref="PunchHole"/>.</param>
     [DllImport(Library, EntryPoint = "fallocate", SetLastError = true)]
     public static extern int Allocate(int file, int mode, long offset, long length);
 
@@ -75,7 +75,7 @@ internal static class Libc
     [DllImport(Library, EntryPoint = "openat", SetLastError = true)]
     public static extern SafeFileHandle OpenIn(SafeFileHandle folder, byte[] name, int flags);
 
-    /// <param name="flags"><see cref="LinkItself"/>.</param>
+    /// <param name="flags"><see cref="SymlinkNoFollow"/>.</param>
     [DllImport(Library, EntryPoint = "fchownat", SetLastError = true)]
     public static extern int ChangeOwnerIn(SafeFileHandle folder, byte[] name, uint user, uint group, int flags);
 
@@ -88,7 +88,7 @@ internal static class Libc
 
     /// <summary>struct statx has the same layout on every architecture.</summary>
     [DllImport(Library, EntryPoint = "statx", SetLastError = true)]
-    public static extern int Describe(
+    public static extern int Statx(
         int folder,
         [MarshalAs(UnmanagedType.LPUTF8Str)] string path,
         int flags,
@@ -96,7 +96,7 @@ internal static class Libc
         [Out] byte[] record);
 
     [DllImport(Library, EntryPoint = "statvfs", SetLastError = true)]
-    public static extern int DescribeFileSystem([MarshalAs(UnmanagedType.LPUTF8Str)] string path, [Out] byte[] record);
+    public static extern int Statvfs([MarshalAs(UnmanagedType.LPUTF8Str)] string path, [Out] byte[] record);
 
     /// <summary>Returns the error message of the last failed call, for example "Permission denied".</summary>
     public static string LastError() => Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError());

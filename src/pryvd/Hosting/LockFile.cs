@@ -22,7 +22,7 @@ internal sealed class LockFile : IDisposable
 
     /// <summary>Acquires the lock, or returns null with the pid of the holder (0 if the holder has not written it yet).</summary>
     /// <exception cref="IOException">The file cannot be created or locked.</exception>
-    public static LockFile? TryTake(string path, out int holder)
+    public static LockFile? TryAcquire(string path, out int holder)
     {
         var file = Open(path);
         try
@@ -33,7 +33,7 @@ internal sealed class LockFile : IDisposable
                 return WithPid(file);
             }
 
-            RequireHeld(path);
+            ThrowUnlessContended(path);
             holder = ReadPid(file);
         }
         catch (IOException)
@@ -57,7 +57,7 @@ internal sealed class LockFile : IDisposable
             : new FileStream(handle, FileAccess.ReadWrite, bufferSize: 0);
     }
 
-    private static void RequireHeld(string path)
+    private static void ThrowUnlessContended(string path)
     {
         if (Marshal.GetLastPInvokeError() != Libc.WouldBlock)
         {
@@ -69,7 +69,7 @@ internal sealed class LockFile : IDisposable
     {
         // Overwrite first and truncate afterwards, because an emptied file would get no space back on a full disk.
         var pid = Encoding.ASCII.GetBytes($"{Environment.ProcessId}\n");
-        Reserve.For(() =>
+        DiskReserve.RetryIfFull(() =>
         {
             file.Position = 0;
             file.Write(pid);

@@ -21,8 +21,8 @@ public static class LogCategory
     public const string Security = "security";
 
     /// <summary>The category property for audit entries that are created without a template.</summary>
-    internal static readonly LogEventProperty OfAudit = new(Property, new ScalarValue(Audit));
+    internal static readonly LogEventProperty AuditProperty = new(Property, new ScalarValue(Audit));
 
     /// <summary>The category property for security entries that are created without a template.</summary>
-    internal static readonly LogEventProperty OfSecurity = new(Property, new ScalarValue(Security));
+    internal static readonly LogEventProperty SecurityProperty = new(Property, new ScalarValue(Security));
 }

@@ -12,11 +12,11 @@ public static class LogSetup
     private const int StandardOutput = 1;
 
     /// <param name="level">The minimum level, which can be changed at run time.</param>
-    /// <param name="also">An additional sink that receives every entry.</param>
-    public static Logger Create(LoggingLevelSwitch level, LogFormat format, ILogEventSink also)
+    /// <param name="extraSink">An additional sink that receives every entry.</param>
+    public static Logger Create(LoggingLevelSwitch level, LogFormat format, ILogEventSink extraSink)
     {
-        var lines = JournalFormatter.IsRead(StandardOutput) ? JournalFormatter.Of(format) : Formatter(format, isTerminal: !Console.IsOutputRedirected);
-        return Configure(level).WriteTo.Sink(new BackgroundSink(lines, Console.OpenStandardOutput().Write)).WriteTo.Sink(also).CreateLogger();
+        var lines = JournalFormatter.IsJournal(StandardOutput) ? JournalFormatter.Create(format) : Formatter(format, isTerminal: !Console.IsOutputRedirected);
+        return Configure(level).WriteTo.Sink(new BackgroundSink(lines, Console.OpenStandardOutput().Write)).WriteTo.Sink(extraSink).CreateLogger();
     }
 
     /// <summary>Configures everything except the sinks.</summary>

@@ -17,7 +17,7 @@ internal static class LogText
         _ => "fatal",
     };
 
-    public static string MessageOf(LogEvent entry) => WholeEntry.Of(entry)?.Message ?? entry.RenderMessage(CultureInfo.InvariantCulture);
+    public static string MessageOf(LogEvent entry) => CompactLogEntry.From(entry)?.Message ?? entry.RenderMessage(CultureInfo.InvariantCulture);
 
     public static string CategoryOf(LogEvent entry)
     {

@@ -14,7 +14,7 @@ public sealed record PeerCredentials(int Pid, uint Uid, uint Gid)
     private const int FieldBytes = sizeof(int);
 
     /// <exception cref="SocketException">The socket is not a connected Unix socket.</exception>
-    public static PeerCredentials Of(Socket connected)
+    public static PeerCredentials FromSocket(Socket connected)
     {
         // struct ucred: pid, uid, gid.
         var record = new byte[3 * FieldBytes];

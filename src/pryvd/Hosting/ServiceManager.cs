@@ -62,8 +62,8 @@ public sealed class ServiceManager
     /// Sends watchdog pings until disposed, as long as the daemon is alive. Without them systemd restarts the daemon.
     /// </summary>
     /// <param name="isAlive">Must return immediately.</param>
-    public IDisposable? SignLife(Func<bool> isAlive, TimeProvider clock) =>
-        IsEnabled && WatchdogInterval is { } interval ? clock.CreateTimer(_ => SignLife(isAlive), null, TimeSpan.Zero, interval) : null;
+    public IDisposable? StartWatchdog(Func<bool> isAlive, TimeProvider clock) =>
+        IsEnabled && WatchdogInterval is { } interval ? clock.CreateTimer(_ => PingWatchdog(isAlive), null, TimeSpan.Zero, interval) : null;
 
     /// <summary>Builds the message that extends systemd's stop timeout to this long from now.</summary>
     internal static string ExtensionOf(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"EXTEND_TIMEOUT_USEC={(long)time.TotalMicroseconds}");
@@ -75,11 +75,11 @@ public sealed class ServiceManager
     internal static TimeSpan? IntervalOf(string? microseconds, string? pid, int ownPid)
     {
         var forUs = string.IsNullOrEmpty(pid) || pid == ownPid.ToString(CultureInfo.InvariantCulture);
-        var given = long.TryParse(microseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var value) && value > 0;
-        return forUs && given ? TimeSpan.FromMicroseconds(value) / 2 : null;
+        var isSet = long.TryParse(microseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var value) && value > 0;
+        return forUs && isSet ? TimeSpan.FromMicroseconds(value) / 2 : null;
     }
 
-    private void SignLife(Func<bool> isAlive)
+    private void PingWatchdog(Func<bool> isAlive)
     {
         if (isAlive())
         {

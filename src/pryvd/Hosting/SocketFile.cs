@@ -15,14 +15,14 @@ public sealed class SocketFile : IDisposable
     private const UnixFileMode OwnerAndGroup =
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
 
-    private readonly LockFile _held;
+    private readonly LockFile _lockFile;
     private readonly string? _group;
 
-    private SocketFile(string path, string? group, LockFile held)
+    private SocketFile(string path, string? group, LockFile lockFile)
     {
         Path = path;
         _group = group;
-        _held = held;
+        _lockFile = lockFile;
     }
 
     public string Path { get; }
@@ -30,14 +30,14 @@ public sealed class SocketFile : IDisposable
     /// <summary>Locks the socket path, so that no other daemon serves it.</summary>
     /// <param name="group">The group whose members may connect. Null means the group pryvd, if it exists.</param>
     /// <exception cref="StartupException">Another daemon serves the socket, or the path is another kind of file.</exception>
-    public static SocketFile Take(string path, string? group)
+    public static SocketFile Acquire(string path, string? group)
     {
         try
         {
             Directory.CreateDirectory(System.IO.Path.GetDirectoryName(path)!);
             RequireFree(path);
-            return LockFile.TryTake(path + ".lock", out var holder) is { } held
-                ? new SocketFile(path, group, held)
+            return LockFile.TryAcquire(path + ".lock", out var holder) is { } lockFile
+                ? new SocketFile(path, group, lockFile)
                 : throw new StartupException(
                     $"The socket {path} is served by another pryvd (pid {holder}). Stop it, or give this one its own --socket.");
         }
@@ -58,7 +58,7 @@ public sealed class SocketFile : IDisposable
             File.Delete(temporary);
             socket.Bind(new UnixDomainSocketEndPoint(temporary));
             File.SetUnixFileMode(temporary, OwnerAndGroup);
-            SocketGroup.Give(temporary, _group);
+            SocketGroup.Apply(temporary, _group);
             socket.Listen(Backlog);
             File.Move(temporary, Path, overwrite: true);
             return socket;
@@ -79,12 +79,12 @@ public sealed class SocketFile : IDisposable
     public void Dispose()
     {
         File.Delete(Path);
-        _held.Dispose();
+        _lockFile.Dispose();
     }
 
     private static void RequireFree(string path)
     {
-        if (FileFacts.OfPath(path) is { IsSocket: false })
+        if (FileStat.FromPath(path) is { IsSocket: false })
         {
             throw new StartupException($"{path} exists and is not a socket, so it is left alone. Move it away, or set another --socket.");
         }

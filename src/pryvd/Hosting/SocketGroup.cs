@@ -25,7 +25,7 @@ internal static class SocketGroup
 
     /// <summary>Sets the socket's group to the configured one, or to the default group if that exists.</summary>
     /// <exception cref="StartupException">The configured group does not exist or cannot be set.</exception>
-    public static void Give(string path, string? configured)
+    public static void Apply(string path, string? configured)
     {
         var group = Find(configured ?? Default);
         if (group is null && configured is not null)

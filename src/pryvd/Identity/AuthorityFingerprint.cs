@@ -13,16 +13,16 @@ public sealed class AuthorityFingerprint : IEquatable<AuthorityFingerprint>
 
     private AuthorityFingerprint(byte[] bytes) => _bytes = bytes;
 
-    public static AuthorityFingerprint Of(X509Certificate2 authority) => OfEncoded(authority.RawData);
+    public static AuthorityFingerprint From(X509Certificate2 authority) => FromEncoded(authority.RawData);
 
-    public static AuthorityFingerprint OfEncoded(ReadOnlySpan<byte> der) => new(SHA256.HashData(der));
+    public static AuthorityFingerprint FromEncoded(ReadOnlySpan<byte> der) => new(SHA256.HashData(der));
 
     /// <summary>Parses the format that <see cref="ToString"/> writes. Returns null for anything else.</summary>
     public static AuthorityFingerprint? Parse(ReadOnlySpan<char> text)
     {
         var decoded = new byte[Length];
-        var whole = Base64Url.IsValid(text, out var length) && length == Length;
-        return whole && Base64Url.TryDecodeFromChars(text, decoded, out _) ? new AuthorityFingerprint(decoded) : null;
+        var isValid = Base64Url.IsValid(text, out var length) && length == Length;
+        return isValid && Base64Url.TryDecodeFromChars(text, decoded, out _) ? new AuthorityFingerprint(decoded) : null;
     }
 
     public bool Equals(AuthorityFingerprint? other) =>

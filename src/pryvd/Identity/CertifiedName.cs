@@ -36,8 +36,8 @@ public sealed record CertifiedName
     /// <summary>Reads <see cref="Uri"/>; null when the text is anything else.</summary>
     public static CertifiedName? Parse(string uri)
     {
-        var parts = uri.StartsWith(Scheme, StringComparison.Ordinal) ? uri[Scheme.Length..].Split(NodePart) : [];
-        return parts.Length == 2 && IsId(parts[0]) && IsId(parts[1]) ? new CertifiedName(parts[0], parts[1]) : null;
+        var segments = uri.StartsWith(Scheme, StringComparison.Ordinal) ? uri[Scheme.Length..].Split(NodePart) : [];
+        return segments.Length == 2 && IsId(segments[0]) && IsId(segments[1]) ? new CertifiedName(segments[0], segments[1]) : null;
     }
 
     /// <summary>Reads the URI of an authority's certificate; null when the text is anything else.</summary>

@@ -33,7 +33,7 @@ public sealed class ClusterAuthority : IDisposable
 
     public string ClusterId { get; }
 
-    public AuthorityFingerprint Fingerprint => AuthorityFingerprint.Of(Certificate);
+    public AuthorityFingerprint Fingerprint => AuthorityFingerprint.From(Certificate);
 
     /// <summary>Creates the authority of a new cluster.</summary>
     /// <exception cref="ArgumentException">The name is empty or longer than 50 characters, or the id is invalid.</exception>
@@ -76,7 +76,7 @@ public sealed class ClusterAuthority : IDisposable
     {
         RequireOwnName(name);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(validity, TimeSpan.Zero);
-        var read = NodeRequest.Read(request);
+        var read = NodeCertificateRequest.Read(request);
         using var certificate = Sign(read.PublicKey, name, validity, now);
         return new IssuedCertificate(certificate.RawData, CertificateProfile.SerialOf(certificate), read.KeyHash, certificate.NotAfter);
     }

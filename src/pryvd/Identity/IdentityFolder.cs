@@ -15,7 +15,7 @@ public sealed class IdentityFolder(string path)
     /// <summary>Whether this node belongs to a cluster.</summary>
     public bool Exists => File.Exists(ClusterPath);
 
-    public CustodyFolder Custody => new(In("custody"));
+    public ClusterKeyStore KeyStore => new(In("custody"));
 
     private string ClusterPath => In("cluster.json");
 
@@ -33,10 +33,10 @@ public sealed class IdentityFolder(string path)
     /// Returns the key for the next certificate request. It stays the same until that certificate is installed, because a token
     /// is bound to the key of its first use. A join that crashed can therefore be repeated.
     /// </summary>
-    public ECDsa NextKey() => PrivateKeys.ReadSigning(ReadOrMake(NextKeyPath, MakeSigningKey), NextKeyPath);
+    public ECDsa NextKey() => PrivateKeys.ReadSigning(ReadOrCreate(NextKeyPath, CreateSigningKey), NextKeyPath);
 
     /// <summary>Returns the key that secrets for this node are sealed to. It is created on first use.</summary>
-    public ECDiffieHellman SealingKey() => PrivateKeys.ReadAgreement(ReadOrMake(SealingKeyPath, MakeAgreementKey), SealingKeyPath);
+    public ECDiffieHellman SealingKey() => PrivateKeys.ReadAgreement(ReadOrCreate(SealingKeyPath, CreateAgreementKey), SealingKeyPath);
 
     /// <summary>Completes an init or a join; the certificate must be for <see cref="NextKey"/>.</summary>
     public void Install(ClusterFile cluster, byte[] certificate, byte[] authority)
@@ -45,14 +45,14 @@ public sealed class IdentityFolder(string path)
         CertificateFile.Write(AuthorityPath, authority);
         CertificateFile.Write(CertificatePath, certificate);
         DurableFile.Write(ClusterPath, cluster.Write(), CertificateFile.Public);
-        TakeUpNextKey();
+        ActivateNextKey();
     }
 
     /// <summary>Replaces the certificate with a renewed one, which must be for <see cref="NextKey"/>.</summary>
     public void InstallRenewed(byte[] certificate)
     {
         CertificateFile.Write(CertificatePath, certificate);
-        TakeUpNextKey();
+        ActivateNextKey();
     }
 
     /// <summary>Reads everything and checks that it belongs together.</summary>
@@ -87,7 +87,7 @@ public sealed class IdentityFolder(string path)
 
         // Delete cluster.json first: without it, whatever a crash leaves behind is not an identity.
         DurableFile.Delete(ClusterPath);
-        Custody.Drop();
+        KeyStore.Drop();
         foreach (var file in Directory.GetFiles(Path))
         {
             DurableFile.Delete(file);
@@ -104,7 +104,7 @@ public sealed class IdentityFolder(string path)
         // The daemon crashed after writing the certificate and before renaming its key.
         if (File.Exists(NextKeyPath) && Matching(NextKeyPath, certificate) is { } next)
         {
-            TakeUpNextKey();
+            ActivateNextKey();
             return next;
         }
 
@@ -124,14 +124,14 @@ public sealed class IdentityFolder(string path)
         return null;
     }
 
-    private void TakeUpNextKey() => DurableFile.Rename(NextKeyPath, KeyPath);
+    private void ActivateNextKey() => DurableFile.Rename(NextKeyPath, KeyPath);
 
-    private byte[] ReadOrMake(string file, Func<byte[]> make)
+    private byte[] ReadOrCreate(string file, Func<byte[]> create)
     {
         if (!File.Exists(file))
         {
             DurableFile.CreateFolder(Path);
-            KeyFile.WriteKey(file, make());
+            KeyFile.WriteKey(file, create());
         }
 
         return KeyFile.ReadKey(file);
@@ -152,13 +152,13 @@ public sealed class IdentityFolder(string path)
         }
     }
 
-    private static byte[] MakeSigningKey()
+    private static byte[] CreateSigningKey()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         return key.ExportPkcs8PrivateKey();
     }
 
-    private static byte[] MakeAgreementKey()
+    private static byte[] CreateAgreementKey()
     {
         using var key = ECDiffieHellman.Create(ECCurve.NamedCurves.nistP256);
         return key.ExportPkcs8PrivateKey();

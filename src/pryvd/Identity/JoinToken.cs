@@ -17,7 +17,7 @@ public sealed class JoinToken
     private const int SecretBytes = 24;
     private const int SecretLength = 32;
     private const int FingerprintLength = 43;
-    private const int CheckLength = 8;
+    private const int ChecksumLength = 8;
     private const int MaxLength = 256;
 
     // Messages echo at most this many characters, so that a token without its dots does not leak the secret.
@@ -49,7 +49,7 @@ public sealed class JoinToken
     /// <param name="requestId">Random, so each request has its own token.</param>
     public static JoinToken Derive(AuthorityFingerprint authority, ReadOnlySpan<byte> clusterKey, string requestId)
     {
-        var bytes = new Derivation(clusterKey, Encoding.ASCII.GetBytes(requestId), Info).Derive(IdLength + SecretBytes);
+        var bytes = new KeyDerivation(clusterKey, Encoding.ASCII.GetBytes(requestId), Info).Derive(IdLength + SecretBytes);
 
         // The alphabet has 32 characters, so every remainder is as likely as any other.
         var id = Array.ConvertAll(bytes[..IdLength], b => IdAlphabet[b % IdAlphabet.Length]);
@@ -62,22 +62,22 @@ public sealed class JoinToken
     public static JoinToken Parse(string text)
     {
         var trimmed = text.Trim();
-        var parts = trimmed.Split('.');
-        if (Problem(trimmed, parts) is { } problem)
+        var segments = trimmed.Split('.');
+        if (FindError(trimmed, segments) is { } error)
         {
-            throw new IdentityException(problem);
+            throw new IdentityException(error);
         }
 
-        var authority = AuthorityFingerprint.Parse(parts[3])
+        var authority = AuthorityFingerprint.Parse(segments[3])
             ?? throw new IdentityException("The join token's authority fingerprint is malformed; ask for a new token.");
-        return new JoinToken(parts[1], parts[2], authority);
+        return new JoinToken(segments[1], segments[2], authority);
     }
 
     /// <summary>Returns the full token including the secret. Only for showing to the operator.</summary>
     public string Reveal()
     {
         var body = $"{Prefix}.{Id}.{_secret}.{Authority}";
-        return $"{body}.{CheckOf(body)}";
+        return $"{body}.{ChecksumOf(body)}";
     }
 
     /// <summary>The hash that the cluster stores instead of the secret. It is bound to the token's id.</summary>
@@ -88,31 +88,31 @@ public sealed class JoinToken
 
     public override string ToString() => $"{Prefix}.{Id}.***";
 
-    private static string? Problem(string text, string[] parts) => text switch
+    private static string? FindError(string text, string[] segments) => text switch
     {
         "" => "The join token is empty.",
         { Length: > MaxLength } => $"The join token has {text.Length} characters; a token has at most {MaxLength}.",
-        _ when parts[0] != Prefix => PrefixProblem(parts[0]),
+        _ when segments[0] != Prefix => PrefixError(segments[0]),
         _ when !text.All(IsTokenCharacter) => "The join token contains invalid characters; copy it again, on one line.",
-        _ when !HasShape(parts) => "The join token is cut off or has parts missing; copy it again, to the last character.",
-        _ when parts[4] != CheckOf(text[..^(CheckLength + 1)]) => "The join token was mistyped (its checksum does not match); copy it again.",
+        _ when !HasExpectedLengths(segments) => "The join token is cut off or has parts missing; copy it again, to the last character.",
+        _ when segments[4] != ChecksumOf(text[..^(ChecksumLength + 1)]) => "The join token was mistyped (its checksum does not match); copy it again.",
         _ => null,
     };
 
-    private static string PrefixProblem(string prefix) =>
+    private static string PrefixError(string prefix) =>
         prefix.StartsWith("pryvd", StringComparison.Ordinal)
             ? $"The join token is of the kind '{Bounded(prefix)}', this build reads '{Prefix}'; run the same version as the cluster."
             : $"This is not a join token: a token begins with '{Prefix}.'.";
 
     private static string Bounded(string text) => text.Length <= ShownLength ? text : text[..ShownLength] + "…";
 
-    private static bool HasShape(string[] parts) =>
-        parts.Length == 5 && parts[1].Length == IdLength && parts[2].Length == SecretLength
-        && parts[3].Length == FingerprintLength && parts[4].Length == CheckLength;
+    private static bool HasExpectedLengths(string[] segments) =>
+        segments.Length == 5 && segments[1].Length == IdLength && segments[2].Length == SecretLength
+        && segments[3].Length == FingerprintLength && segments[4].Length == ChecksumLength;
 
     private static bool IsTokenCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_';
 
-    private static string CheckOf(string body)
+    private static string ChecksumOf(string body)
     {
         var crc = 0u;
         foreach (var c in body)

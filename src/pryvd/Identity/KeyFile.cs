@@ -10,7 +10,7 @@ internal static class KeyFile
 {
     private const int MaxBytes = 64 * 1024;
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode AnybodyElse =
+    private const UnixFileMode GroupOrOthers =
         UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
         | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
 
@@ -37,9 +37,9 @@ internal static class KeyFile
         try
         {
             using var file = File.OpenHandle(path);
-            if (Refusal(path, FileFacts.Of(file), Libc.EffectiveUser()) is { } refusal)
+            if (FindPermissionError(path, FileStat.FromHandle(file), Libc.EffectiveUser()) is { } error)
             {
-                throw new IdentityException(refusal);
+                throw new IdentityException(error);
             }
 
             return ReadAll(path, file);
@@ -51,17 +51,17 @@ internal static class KeyFile
     }
 
     /// <summary>Returns why a key with this owner and mode must not be used, or null if it may be.</summary>
-    internal static string? Refusal(string path, FileFacts facts, uint user)
+    internal static string? FindPermissionError(string path, FileStat stat, uint user)
     {
-        if (facts.Owner != user && facts.Owner != 0)
+        if (stat.Owner != user && stat.Owner != 0)
         {
-            return $"{path} belongs to user {facts.Owner}, and this daemon runs as user {user}: another user could replace the key. "
+            return $"{path} belongs to user {stat.Owner}, and this daemon runs as user {user}: another user could replace the key. "
                 + $"If you trust its content: chown {user} {path}";
         }
 
-        return (facts.Mode & AnybodyElse) == 0
+        return (stat.Mode & GroupOrOthers) == 0
             ? null
-            : $"{path} is open to others (mode {Convert.ToString((int)facts.Mode, 8)}): the key may be known to them. "
+            : $"{path} is open to others (mode {Convert.ToString((int)stat.Mode, 8)}): the key may be known to them. "
                 + $"If you are sure that it is not: chmod 600 {path}";
     }
 

@@ -15,9 +15,9 @@ public static class PeerTls
     /// must check it again with <see cref="PeerCertificates.CheckClient"/>.
     /// </summary>
     /// <param name="own">This node's certificate with its key.</param>
-    /// <param name="refused">Called for each rejected peer, for the security log.</param>
+    /// <param name="onRejected">Called for each rejected peer, for the security log.</param>
     public static SslServerAuthenticationOptions Server(
-        X509Certificate2 own, PeerCertificates peers, Action<PeerCheck> refused) => new()
+        X509Certificate2 own, PeerCertificates peers, Action<PeerCheck> onRejected) => new()
         {
             ServerCertificateContext = ContextOf(own),
             ClientCertificateRequired = true,
@@ -27,18 +27,18 @@ public static class PeerTls
             AllowRenegotiation = false,
             AllowTlsResume = false,
             RemoteCertificateValidationCallback = (_, certificate, _, _) =>
-                Decide(peers.CheckClient(certificate as X509Certificate2), c => c.IsMember || c.Verdict == PeerVerdict.Missing, refused),
+                Decide(peers.CheckClient(certificate as X509Certificate2), c => c.IsMember || c.Verdict == PeerVerdict.Missing, onRejected),
         };
 
     /// <summary>Options for calls from one member to another.</summary>
     /// <param name="own">This node's certificate with its key.</param>
     /// <param name="expectedNode">The expected node id, or null if any member is acceptable.</param>
-    /// <param name="refused">Called for each rejected peer, so that the caller can report more than "handshake failed".</param>
+    /// <param name="onRejected">Called for each rejected peer, so that the caller can report more than "handshake failed".</param>
     /// <param name="protocol">The ALPN protocol; HTTP/2 by default.</param>
     public static SslClientAuthenticationOptions Client(
-        X509Certificate2 own, PeerCertificates peers, string? expectedNode, Action<PeerCheck> refused, SslApplicationProtocol? protocol = null)
+        X509Certificate2 own, PeerCertificates peers, string? expectedNode, Action<PeerCheck> onRejected, SslApplicationProtocol? protocol = null)
     {
-        var options = ClientBase(certificate => Decide(peers.CheckServer(certificate, expectedNode), c => c.IsMember, refused));
+        var options = ClientBase(certificate => Decide(peers.CheckServer(certificate, expectedNode), c => c.IsMember, onRejected));
         options.ClientCertificateContext = ContextOf(own);
         options.ApplicationProtocols = protocol is { } other ? [other] : options.ApplicationProtocols;
         return options;
@@ -48,8 +48,8 @@ public static class PeerTls
     /// Options for a joining node, which has no certificate yet and verifies the server by the token's fingerprint.
     /// </summary>
     public static SslClientAuthenticationOptions Joiner(
-        AuthorityFingerprint authority, TimeProvider clock, Action<PeerCheck> refused) =>
-        ClientBase(certificate => Decide(PinnedAuthority.CheckServer(certificate, authority, clock), c => c.IsMember, refused));
+        AuthorityFingerprint authority, TimeProvider clock, Action<PeerCheck> onRejected) =>
+        ClientBase(certificate => Decide(PinnedAuthority.CheckServer(certificate, authority, clock), c => c.IsMember, onRejected));
 
     private static SslClientAuthenticationOptions ClientBase(Func<X509Certificate2?, bool> accept) => new()
     {
@@ -61,14 +61,14 @@ public static class PeerTls
         RemoteCertificateValidationCallback = (_, certificate, _, _) => accept(certificate as X509Certificate2),
     };
 
-    private static bool Decide(PeerCheck check, Func<PeerCheck, bool> enough, Action<PeerCheck> refused)
+    private static bool Decide(PeerCheck check, Func<PeerCheck, bool> isAcceptable, Action<PeerCheck> onRejected)
     {
-        if (enough(check))
+        if (isAcceptable(check))
         {
             return true;
         }
 
-        refused(check);
+        onRejected(check);
         return false;
     }
 

@@ -22,10 +22,10 @@ public static class PinnedAuthority
             ? new PeerCheck(
                 PeerVerdict.UntrustedAuthority, null, CertificateProfile.SerialOf(certificate),
                 "The peer's authority is not the one that the token names; the token is for another cluster, or the connection is being intercepted.")
-            : RequireAge(certificate, new PeerCertificates(authority, _ => false).CheckServer(certificate, null), clock.GetUtcNow());
+            : CheckExpiry(certificate, new PeerCertificates(authority, _ => false).CheckServer(certificate, null), clock.GetUtcNow());
     }
 
-    private static PeerCheck RequireAge(X509Certificate2 certificate, PeerCheck check, DateTimeOffset now) =>
+    private static PeerCheck CheckExpiry(X509Certificate2 certificate, PeerCheck check, DateTimeOffset now) =>
         check.IsMember && certificate.NotAfter.ToUniversalTime() < now
             ? check with
             {
@@ -37,7 +37,7 @@ public static class PinnedAuthority
     private static X509Certificate2? Find(X509Certificate2 certificate, AuthorityFingerprint expected)
     {
         var carried = CertificateProfile.CarriedAuthorityOf(certificate);
-        if (carried is null || !AuthorityFingerprint.OfEncoded(carried).Equals(expected))
+        if (carried is null || !AuthorityFingerprint.FromEncoded(carried).Equals(expected))
         {
             return null;
         }

@@ -29,7 +29,7 @@ internal static class PrivateKeys
     public static bool IsP256(ECAlgorithm key) => key.ExportParameters(false).Curve.Oid?.Value == P256;
 
     /// <summary>Whether the exception means that the key is invalid. OpenSSL reports an unknown curve as unsupported.</summary>
-    public static bool IsRefusal(Exception e) => e is CryptographicException or NotSupportedException;
+    public static bool IsInvalidKeyError(Exception e) => e is CryptographicException or NotSupportedException;
 
     private static void Import(ECAlgorithm key, ReadOnlySpan<byte> pkcs8, string what)
     {
@@ -41,7 +41,7 @@ internal static class PrivateKeys
                 return;
             }
         }
-        catch (Exception e) when (IsRefusal(e))
+        catch (Exception e) when (IsInvalidKeyError(e))
         {
             key.Dispose();
             throw new IdentityException($"Reading {what} failed: it is not a private key (PKCS#8).", e);

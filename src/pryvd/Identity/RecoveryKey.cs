@@ -50,7 +50,7 @@ public sealed class RecoveryKey : IDisposable
 
         """;
 
-    public byte[] Open(ReadOnlySpan<byte> envelope, SealContext context) => Sealing.Open(_key, envelope, context);
+    public byte[] Open(ReadOnlySpan<byte> envelope, SealContext context) => PublicKeySealer.Open(_key, envelope, context);
 
     public override string ToString() => "recovery key (private part not shown)";
 

@@ -18,7 +18,7 @@ internal static class SealBox
     private const int NonceBytes = 12;
     public const int TagBytes = 16;
 
-    public static byte[] Seal(ReadOnlySpan<byte> header, Derivation secret, ReadOnlySpan<byte> plaintext, SealContext context)
+    public static byte[] Seal(ReadOnlySpan<byte> header, KeyDerivation secret, ReadOnlySpan<byte> plaintext, SealContext context)
     {
         RequireBounded(plaintext.Length, MaxPlaintext);
         var envelope = new byte[header.Length + plaintext.Length + TagBytes];
@@ -32,7 +32,7 @@ internal static class SealBox
         return envelope;
     }
 
-    public static byte[] Open(ReadOnlySpan<byte> envelope, int headerBytes, Derivation secret, SealContext context)
+    public static byte[] Open(ReadOnlySpan<byte> envelope, int headerBytes, KeyDerivation secret, SealContext context)
     {
         var header = envelope[..headerBytes];
         var body = envelope[headerBytes..];

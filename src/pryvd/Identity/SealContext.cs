@@ -11,7 +11,7 @@ public sealed class SealContext
 {
     private readonly byte[] _bytes;
 
-    private SealContext(params string[] parts) => _bytes = parts.SelectMany(Encode).ToArray();
+    private SealContext(params string[] fields) => _bytes = fields.SelectMany(Encode).ToArray();
 
     internal ReadOnlySpan<byte> Bytes => _bytes;
 
@@ -22,7 +22,7 @@ public sealed class SealContext
     public static SealContext ForNode(CertifiedName node, string purpose) => new("node", node.Uri, purpose);
 
     /// <summary>The context of the cluster keys when they are wrapped for the recovery key.</summary>
-    public static SealContext Custody(string clusterId) => new("custody", clusterId);
+    public static SealContext ForClusterKeys(string clusterId) => new("custody", clusterId);
 
     private static byte[] Encode(string part)
     {

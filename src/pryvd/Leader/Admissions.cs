@@ -21,30 +21,30 @@ namespace Pryvd.Leader;
 /// changes the Raft membership. After a crash between the two steps, the node's retry or <see cref="LeaderDuties"/> repairs the
 /// state.
 /// </summary>
-internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer overseeing)
+internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLoop leaderLoop)
 {
-    private static readonly TimeSpan LeastLed = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MinLeadershipTime = TimeSpan.FromSeconds(2);
 
     // Admissions run one at a time, or two could both take the last free member slot.
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _lock = new(1);
 
     public void Register(LeaderCalls leader)
     {
-        leader.Register<AdmitRequest, AdmitReply>("/pryv.internal.v1.Admission/Admit", (request, actor, cancel) => InTurnAsync(() => AdmitAsync(request, actor), cancel));
-        leader.Register<RejoinRequest, RejoinReply>("/pryv.internal.v1.Peer/Rejoin", (request, actor, cancel) => InTurnAsync(() => RejoinAsync(request, actor), cancel));
+        leader.Register<AdmitRequest, AdmitReply>("/pryv.internal.v1.Admission/Admit", (request, actor, cancel) => SerializedAsync(() => AdmitAsync(request, actor), cancel));
+        leader.Register<RejoinRequest, RejoinReply>("/pryv.internal.v1.Peer/Rejoin", (request, actor, cancel) => SerializedAsync(() => RejoinAsync(request, actor), cancel));
         leader.Register<RenewRequest, RenewReply>("/pryv.internal.v1.Peer/Renew", RenewAsync);
     }
 
-    private async Task<T> InTurnAsync<T>(Func<Task<T>> step, CancellationToken cancel)
+    private async Task<T> SerializedAsync<T>(Func<Task<T>> step, CancellationToken cancel)
     {
-        await _turn.WaitAsync(cancel);
+        await _lock.WaitAsync(cancel);
         try
         {
             return await step();
         }
         finally
         {
-            _turn.Release();
+            _lock.Release();
         }
     }
 
@@ -56,8 +56,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         var state = session.Store.Read().State;
         RequireUsable(state, token, csr, session.Time.NowMs);
         var record = request.Node ?? throw Errors.Invalid("The request names no node.");
-        var known = state.Nodes.FindLiving(record.Name);
-        RequireSilent(session, known, csr);
+        var known = state.Nodes.FindActive(record.Name);
+        RequireNameFree(session, known, csr);
         RequireNewMember(session, known, csr, record.Member);
 
         if (record.Group == DaemonOptions.DefaultGroup && state.Commissioned.ContainsKey(record.Name))
@@ -72,11 +72,11 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         var issued = authority.Issue(
             request.CertificateRequest.ToByteArray(), new CertifiedName(session.Identity.Cluster.ClusterId, record.Id),
             ClusterAuthority.DefaultValidity, session.Time.Now);
-        record.Certificate = NodeFacts.CertificateOf(issued);
+        record.Certificate = LocalNodeInfo.CertificateOf(issued);
 
         var command = new AdmitNode { TokenId = token.Id, TokenHash = ByteString.CopyFrom(token.Hash()), Node = record };
         command.Vars.AddRange(VarWrites.ForNode(request.Vars, record.Name));
-        SealedWrites.Keep(host, command.Vars);
+        SealedWrites.SealIfSecret(host, command.Vars);
         var envelope = RequestIds.Envelope("", actor, "join");
         envelope.AdmitNode = command;
         var reply = await LeaderCalls.ProposeAsync(session, envelope);
@@ -95,9 +95,9 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
             throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {node.Name} joined as an observer and cannot become a voter."));
         }
 
-        var diskMs = CommandVersions.Behind(session.Store.Read().State, CommandVersions.Fourth) is null ? request.DiskMs : 0;
+        var diskMs = CommandVersions.FindNodeBehind(session.Store.Read().State, CommandVersions.Fourth) is null ? request.DiskMs : 0;
         var isObserver = node.Member.IsNone && !request.Candidate;
-        var member = isObserver && diskMs == 0 ? "" : await AddBackAsync(session, node, request, isObserver ? "" : request.NewMember, diskMs, actor);
+        var member = isObserver && diskMs == 0 ? "" : await ReadmitAsync(session, node, request, isObserver ? "" : request.NewMember, diskMs, actor);
         var answer = new RejoinReply
         {
             ClusterId = session.Identity.Cluster.ClusterId,
@@ -121,7 +121,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         envelope.RenewCertificate = new RenewCertificate
         {
             NodeId = request.NodeId,
-            Certificate = NodeFacts.CertificateOf(issued),
+            Certificate = LocalNodeInfo.CertificateOf(issued),
             SealingKey = request.SealingKey,
         };
         await LeaderCalls.ProposeAsync(session, envelope);
@@ -129,7 +129,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
     }
 
     /// <summary>Gives the node a new member id and returns it. Empty for an observer.</summary>
-    private async Task<string> AddBackAsync(MemberSession session, Node node, RejoinRequest request, string newMember, long diskMs, Actor actor)
+    private async Task<string> ReadmitAsync(MemberSession session, Node node, RejoinRequest request, string newMember, long diskMs, Actor actor)
     {
         var cause = request switch
         {
@@ -152,7 +152,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
             envelope.RejoinNode.Standbys.Add(StandbysOf(session, node.Id));
         }
 
-        if (MemberId.TryParse(newMember, out var asked) && session.Configuration.IsVoter(asked))
+        if (MemberId.TryParse(newMember, out var requested) && session.Configuration.IsVoter(requested))
         {
             throw Errors.Conflict($"Member {newMember} is already a voter; a node with a new log must use a new member id.");
         }
@@ -166,11 +166,11 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
     /// Returns the snapshot times of the standbys of a node's instances, as far as the standby nodes have reported them.
     /// </summary>
     private Dictionary<string, long> StandbysOf(MemberSession session, NodeId node) => (
-        from held in session.Store.Read().State.Running.Assignments.On(node)
-        where held.Standby is not null
-        let copy = overseeing.Input?.View.Find(held.Standby!.Value)?.Standbys.GetValueOrDefault(held.Instance)
+        from assignment in session.Store.Read().State.Running.Assignments.On(node)
+        where assignment.Standby is not null
+        let copy = leaderLoop.Input?.View.Find(assignment.Standby!.Value)?.Standbys.GetValueOrDefault(assignment.Instance)
         where copy is not null
-        select (held.Instance, copy!.MomentMs)).ToDictionary(item => $"{item.Instance}", item => item.MomentMs);
+        select (assignment.Instance, copy!.SnapshotTimeMs)).ToDictionary(item => $"{item.Instance}", item => item.SnapshotTimeMs);
 
     /// <summary>Tags stored for the node's name take precedence over those that the node reports.</summary>
     private static bool IsManager(ClusterState state, NodeRecord record) =>
@@ -191,7 +191,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
     {
         if (!MemberId.TryParse(node.Member, out var id))
         {
-            await RemoveFormerAsync(session, node.Id);
+            await RemovePreviousMembersAsync(session, node.Id);
             return;
         }
 
@@ -214,11 +214,11 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
     }
 
     /// <summary>Removes the old membership of a node that rejoins as an observer.</summary>
-    private async Task RemoveFormerAsync(MemberSession session, string node)
+    private async Task RemovePreviousMembersAsync(MemberSession session, string node)
     {
-        foreach (var former in session.Configuration.Members.Values.Where(m => m.Node == node))
+        foreach (var previous in session.Configuration.Members.Values.Where(m => m.Node == node))
         {
-            await members.RemoveAsync(session, former.Id);
+            await members.RemoveAsync(session, previous.Id);
         }
     }
 
@@ -240,7 +240,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
 
     private ClusterAuthority OpenAuthority(MemberSession session)
     {
-        using var keys = host.IdentityFolder.Custody.Load();
+        using var keys = host.IdentityFolder.KeyStore.Load();
         return ClusterAuthority.Load(session.Identity.Authority.RawData, keys.AuthorityKey);
     }
 
@@ -259,11 +259,11 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         }
     }
 
-    private static NodeRequest ReadRequest(ByteString der)
+    private static NodeCertificateRequest ReadRequest(ByteString der)
     {
         try
         {
-            return NodeRequest.Read(der.ToByteArray());
+            return NodeCertificateRequest.Read(der.ToByteArray());
         }
         catch (IdentityException malformed)
         {
@@ -274,20 +274,20 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
     /// <summary>
     /// An early check that avoids the cost of signing. The authoritative check happens when the command is applied.
     /// </summary>
-    private static void RequireUsable(ClusterState state, JoinToken token, NodeRequest request, long nowMs)
+    private static void RequireUsable(ClusterState state, JoinToken token, NodeCertificateRequest request, long nowMs)
     {
-        if (!state.Tokens.TryGetValue(token.Id, out var kept) || !token.Matches(kept.Hash.Span))
+        if (!state.Tokens.TryGetValue(token.Id, out var stored) || !token.Matches(stored.Hash.Span))
         {
             throw new RpcException(new Status(StatusCode.PermissionDenied, "The cluster knows no such token; create one on a member with 'pryvd token create'."));
         }
 
-        var standing = kept.StateAt(nowMs);
-        var isRepeat = kept.IsUsed && kept.UsedKeyHash.Span.SequenceEqual(request.KeyHash);
-        if (standing != "usable" && !isRepeat)
+        var tokenState = stored.StateAt(nowMs);
+        var isRepeat = stored.IsUsed && stored.UsedKeyHash.Span.SequenceEqual(request.KeyHash);
+        if (tokenState != "usable" && !isRepeat)
         {
-            var by = kept.IsUsed ? $", by node {kept.UsedByName}" : "";
+            var by = stored.IsUsed ? $", by node {stored.UsedByName}" : "";
             throw new RpcException(new Status(
-                StatusCode.PermissionDenied, $"Token {token.Id} is {standing}{by}; create a new one on a member with 'pryvd token create'."));
+                StatusCode.PermissionDenied, $"Token {token.Id} is {tokenState}{by}; create a new one on a member with 'pryvd token create'."));
         }
     }
 
@@ -295,7 +295,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
     /// A member id that is in use is accepted only from a retry with the same key. A node with an empty log must not vote under
     /// the id of a lost one.
     /// </summary>
-    private static void RequireNewMember(MemberSession session, Node? known, NodeRequest request, string member)
+    private static void RequireNewMember(MemberSession session, Node? known, NodeCertificateRequest request, string member)
     {
         var isRepeat = known is not null && known.MemberText == member && known.Certificate.KeyHash.Span.SequenceEqual(request.KeyHash);
         if (MemberId.TryParse(member, out var id) && session.Configuration.Find(id) is not null && !isRepeat)
@@ -305,7 +305,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
     }
 
     /// <summary>A node name can be taken over only if its current node is unresponsive.</summary>
-    private void RequireSilent(MemberSession session, Node? known, NodeRequest request)
+    private void RequireNameFree(MemberSession session, Node? known, NodeCertificateRequest request)
     {
         if (known is null || known.Certificate.KeyHash.Span.SequenceEqual(request.KeyHash))
         {
@@ -313,9 +313,9 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         }
 
         RequireReports(session);
-        var heard = session.Runner.Status.Members.FirstOrDefault(m => m.Id == known.Member);
-        var isHeard = heard is { EverHeard: true } ? heard.SilentTicks < 100 : overseeing.Hears(known.Id);
-        if (known.Member == session.LogIdentity.Member || isHeard)
+        var progress = session.Runner.Status.Members.FirstOrDefault(m => m.Id == known.Member);
+        var isResponsive = progress is { EverHeard: true } ? progress.SilentTicks < 100 : leaderLoop.IsReporting(known.Id);
+        if (known.Member == session.LogIdentity.Member || isResponsive)
         {
             throw new RpcException(new Status(
                 StatusCode.AlreadyExists,
@@ -326,8 +326,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
     /// <summary>A newly elected leader has no node reports yet, so the caller is made to retry shortly.</summary>
     private static void RequireReports(MemberSession session)
     {
-        var reportsDue = 2 * HealthTiming.Of(session.Store.Read().State).ReportInterval;
-        if (session.LedFor < (reportsDue > LeastLed ? reportsDue : LeastLed))
+        var reportsDue = 2 * HealthTiming.From(session.Store.Read().State).ReportInterval;
+        if (session.LedFor < (reportsDue > MinLeadershipTime ? reportsDue : MinLeadershipTime))
         {
             throw new NotLeaderException();
         }

@@ -21,7 +21,7 @@ internal sealed class KeyHolders(MemberId self)
     /// have changed the voters in between.
     /// </summary>
     /// <param name="term">The term that this node leads.</param>
-    public void Look(Term term, Configuration configuration)
+    public void Update(Term term, Configuration configuration)
     {
         Known = term == _term ? Known : [];
         var voters = configuration.Voters.Select(m => m.Id).ToImmutableHashSet();
@@ -29,5 +29,5 @@ internal sealed class KeyHolders(MemberId self)
         (_voters, _term) = (voters, term);
     }
 
-    public void Given(IEnumerable<MemberId> members) => Known = Known.Union(members);
+    public void Add(IEnumerable<MemberId> members) => Known = Known.Union(members);
 }

@@ -21,26 +21,26 @@ namespace Pryvd.Leader;
 /// The housekeeping that a leader repeats while it leads: the bootstrap command, new epochs, keys for future voters, marking
 /// nodes ready, expiring unfinished joins, and the cluster version. Each step works from the current state.
 /// </summary>
-internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members members, CurrentOverseer overseeing, RunCommand run)
+internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members members, CurrentLeaderLoop leaderLoop, RunCommand run)
 {
-    private const int JoinPatienceTicks = 12_000;
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(200);
+    private const int JoinTimeoutTicks = 12_000;
+    private static readonly TimeSpan RoundInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The interval when nothing is pending and nothing was applied. Purely time-driven duties are not urgent.</summary>
-    private static readonly TimeSpan CalmPace = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>By then all nodes have reported their clocks, so this leader's own clock does not decide alone.</summary>
-    private static readonly TimeSpan ClocksHeardAfter = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ClocksReportedAfter = TimeSpan.FromSeconds(2);
 
-    private readonly Dictionary<NodeId, int> _unheard = [];
-    private readonly MakingWay _makingWay = new(host, session);
-    private readonly Promotion _promotion = new(session, overseeing);
-    private readonly Discovering _discovering = new(session, run);
-    private readonly Retiring _retiring = new(session, members, overseeing.MissedFor);
-    private readonly Scheduling _scheduling = new(session);
-    private readonly ForgettingUsers _forgetting = new(session);
-    private readonly UserRelieving _userRelieving = new(session, () => overseeing.ScoreOf, TimeSpan.FromMinutes(1));
-    private readonly InstanceRelieving _instanceRelieving = new(session, () => overseeing.Input, TimeSpan.FromMinutes(1));
+    private readonly Dictionary<NodeId, int> _silentTicks = [];
+    private readonly DiskTroubleHandover _diskHandover = new(host, session);
+    private readonly ObserverPromoter _promotion = new(session, leaderLoop);
+    private readonly DiscoveryPoller _discovery = new(session, run);
+    private readonly DeadNodeRetirer _retirement = new(session, members, leaderLoop.SilenceOf);
+    private readonly BackupScheduler _backupScheduler = new(session);
+    private readonly UserTombstonePruner _tombstonePruner = new(session);
+    private readonly UserRebalancer _userRebalancer = new(session, () => leaderLoop.ScoreOf, TimeSpan.FromMinutes(1));
+    private readonly InstanceRebalanceDuty _instanceRebalancer = new(session, () => leaderLoop.Input, TimeSpan.FromMinutes(1));
     private readonly KeyHolders _keys = new(session.LogIdentity.Member);
     private AutopilotPolicy? _policy;
 
@@ -50,22 +50,22 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         var ended = session.Runner.Ended;
         while (!ended.IsCompleted)
         {
-            var (moved, seen) = (session.LeaderMoved, session.Store.Applied);
-            var isCalm = await RoundAsync();
-            await Task.WhenAny(ended, session.IsElected ? Task.Delay(Pace) : moved);
-            if (isCalm)
+            var (moved, appliedIndex) = (session.LeaderMoved, session.Store.Applied);
+            var isIdle = await RoundAsync();
+            await Task.WhenAny(ended, session.IsElected ? Task.Delay(RoundInterval) : moved);
+            if (isIdle)
             {
-                await RestAsync(seen, moved, ended);
+                await WaitWhileIdleAsync(appliedIndex, moved, ended);
             }
         }
     }
 
     /// <summary>Waits until a new entry is applied, leadership changes, or the idle interval has passed.</summary>
-    private async Task RestAsync(LogIndex seen, Task moved, Task ended)
+    private async Task WaitWhileIdleAsync(LogIndex appliedIndex, Task moved, Task ended)
     {
         using var awake = new CancellationTokenSource();
-        var applied = session.Store.WaitAppliedAsync(seen.Next(), awake.Token);
-        await Task.WhenAny(ended, moved, applied, Task.Delay(CalmPace - Pace, awake.Token));
+        var applied = session.Store.WaitAppliedAsync(appliedIndex.Next(), awake.Token);
+        await Task.WhenAny(ended, moved, applied, Task.Delay(IdleInterval - RoundInterval, awake.Token));
         await awake.CancelAsync();
     }
 
@@ -76,17 +76,17 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
     {
         if (!session.Leads)
         {
-            _unheard.Clear();
+            _silentTicks.Clear();
             _policy = null;
             return false;
         }
 
-        if (session.LedFor > ClocksHeardAfter)
+        if (session.LedFor > ClocksReportedAfter)
         {
             FollowClocks();
         }
 
-        await TryAsync("a disk that is full or slow", _makingWay.LookAsync);
+        await TryAsync("a disk that is full or slow", _diskHandover.CheckAsync);
         await TryAsync("the first command", ProposeBootstrapAsync);
         var state = session.Store.Read().State;
         if (state.Cluster is not { } cluster)
@@ -94,31 +94,31 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
             return false;
         }
 
-        _keys.Look(session.Term, session.Configuration);
+        _keys.Update(session.Term, session.Configuration);
         SetPolicy(state);
         await TryAsync("a new epoch", () => BeginEpochAsync(state, cluster));
-        await TryAsync("keys for future voters", () => GiveCustodyAsync(state));
+        await TryAsync("keys for future voters", () => SendKeysAsync(state));
         await TryAsync("nodes that are ready", () => ReadyNodesAsync(state));
-        await TryAsync("addresses and duties", () => FollowNodesAsync(state));
-        await TryAsync("members that left", RemoveLeftMembersAsync);
+        await TryAsync("addresses and duties", () => SyncMembersAsync(state));
+        await TryAsync("members that left", RemoveDepartedMembersAsync);
         await TryAsync("unfinished joins", () => ExpireJoinsAsync(state));
         await TryAsync("the cluster's time", () => SetTimeBackAsync(state));
         await TryAsync("promotion", () => _promotion.RunAsync(state));
-        await TryAsync("retiring dead nodes", () => _retiring.RunAsync(state));
+        await TryAsync("retiring dead nodes", () => _retirement.RunAsync(state));
         await TryAsync("expired deleted components", () => PurgeAsync(state));
-        await TryAsync("backups that are due", () => _scheduling.RunAsync(state));
-        await TryAsync("users who left long ago", () => _forgetting.RunAsync(state));
-        await TryAsync("users on nodes that are short of resources", () => _userRelieving.RunAsync(state));
-        await TryAsync("instances on nodes that are short of resources", () => _instanceRelieving.RunAsync(session.Store.Read().State));
-        _discovering.Look(state);
-        return state.Nodes.Living.All(node => node is { State: NodeState.Ready, Member.IsNone: false });
+        await TryAsync("backups that are due", () => _backupScheduler.RunAsync(state));
+        await TryAsync("users who left long ago", () => _tombstonePruner.RunAsync(state));
+        await TryAsync("users on nodes that are short of resources", () => _userRebalancer.RunAsync(state));
+        await TryAsync("instances on nodes that are short of resources", () => _instanceRebalancer.RunAsync(session.Store.Read().State));
+        _discovery.StartDuePolls(state);
+        return state.Nodes.Active.All(node => node is { State: NodeState.Ready, Member.IsNone: false });
     }
 
     private void FollowClocks()
     {
-        var wasApart = session.Time.IsApart;
-        session.Time.Look(session.Store.Read().State.TimeMs);
-        if (!wasApart && session.Time.IsApart)
+        var wasApart = session.Time.IsSkewed;
+        session.Time.Adjust(session.Store.Read().State.TimeMs);
+        if (!wasApart && session.Time.IsSkewed)
         {
             host.Logger.LogWarning(
                 "The nodes' clocks differ by days from the cluster's time, {Time:u}; this node's clock says {Clock:u}. The cluster keeps its own time for an hour, in case the clocks are wrong: check their time servers",
@@ -131,10 +131,10 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
     /// </summary>
     private async Task SetTimeBackAsync(ClusterState state)
     {
-        if (session.Time.BackToMs is { } right && CommandVersions.Behind(state, CommandVersions.Second) is null)
+        if (session.Time.BackToMs is { } correctMs && CommandVersions.FindNodeBehind(state, CommandVersions.Second) is null)
         {
-            session.Time.Told(right);
-            await ProposeAsync("the nodes' clocks are behind the cluster's time", e => e.SetTimeBack = new SetTimeBack { TimeMs = right });
+            session.Time.SetFromLeader(correctMs);
+            await ProposeAsync("the nodes' clocks are behind the cluster's time", e => e.SetTimeBack = new SetTimeBack { TimeMs = correctMs });
         }
     }
 
@@ -149,9 +149,9 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         {
             host.Logger.LogDebug("A leader's duty will be retried ({Duty}): {Reason}", duty, failure.Message);
         }
-        catch (Exception failure) when (Faults.IsOfWork(failure) && !session.Ended.IsCompleted)
+        catch (Exception failure) when (FaultTracker.IsRecoverable(failure) && !session.Ended.IsCompleted)
         {
-            session.Faults.Note($"a duty of the leader ({duty})", failure);
+            session.Faults.Record($"a duty of the leader ({duty})", failure);
         }
     }
 
@@ -182,8 +182,8 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         }
 
         var own = state.Nodes.Find(new NodeId(session.NodeId));
-        var begin = new BeginEpoch { Epoch = session.LogIdentity.Epoch.Value, Reason = "recovery" };
-        begin.LostNodes.AddRange(state.Nodes.Living.Where(n => n.Id.Value != session.NodeId).Select(n => n.Id.Value));
+        var command = new BeginEpoch { Epoch = session.LogIdentity.Epoch.Value, Reason = "recovery" };
+        command.LostNodes.AddRange(state.Nodes.Active.Where(n => n.Id.Value != session.NodeId).Select(n => n.Id.Value));
         if (own is not null && own.Member != session.LogIdentity.Member)
         {
             await ProposeAsync("recovery", e => e.RejoinNode = new RejoinNode
@@ -195,7 +195,7 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
             });
         }
 
-        await ProposeAsync("recovery", e => e.BeginEpoch = begin);
+        await ProposeAsync("recovery", e => e.BeginEpoch = command);
     }
 
     /// <summary>
@@ -203,29 +203,29 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
     /// or about to be replaced. A member that does not answer is retried in the next round. A member that stopped voting has
     /// dropped its keys.
     /// </summary>
-    private async Task GiveCustodyAsync(ClusterState state)
+    private async Task SendKeysAsync(ClusterState state)
     {
         var configuration = session.Configuration;
         var voters = configuration.Voters.Select(m => m.Id).ToList();
-        var custody = host.IdentityFolder.Custody;
-        if (!custody.Exists)
+        var keyStore = host.IdentityFolder.KeyStore;
+        if (!keyStore.Exists)
         {
             return;
         }
 
-        var isVoterWanted = voters.Count < state.Settings.Voters || voters.Any(v => !HeardOf(v)) || configuration.Members.Values.Any(m => m is { Wanted: WantedRole.Voter, Votes: false } or { Wanted: WantedRole.Observer, Votes: true });
+        var isVoterWanted = voters.Count < state.Settings.Voters || voters.Any(v => !IsResponsive(v)) || configuration.Members.Values.Any(m => m is { Wanted: WantedRole.Voter, Votes: false } or { Wanted: WantedRole.Observer, Votes: true });
         var waiting = configuration.Members.Values
-            .Where(m => (m.Votes || (isVoterWanted && m.Wanted != WantedRole.Observer)) && !_keys.Known.Contains(m.Id) && HeardOf(m.Id))
+            .Where(m => (m.Votes || (isVoterWanted && m.Wanted != WantedRole.Observer)) && !_keys.Known.Contains(m.Id) && IsResponsive(m.Id))
             .ToList();
-        var given = await Task.WhenAll(waiting.Select(m => GiveCustodyAsync(m, custody)));
-        _keys.Given(given.OfType<MemberId>());
+        var recipients = await Task.WhenAll(waiting.Select(m => SendKeysAsync(m, keyStore)));
+        _keys.Add(recipients.OfType<MemberId>());
     }
 
-    private async Task<MemberId?> GiveCustodyAsync(Member member, CustodyFolder custody)
+    private async Task<MemberId?> SendKeysAsync(Member member, ClusterKeyStore keyStore)
     {
         try
         {
-            using var keys = custody.Load();
+            using var keys = keyStore.Load();
             await session.Channels.Client(member.Node, member.Address)
                 .TakeCustodyAsync(keys.ToMessage(), deadline: DateTime.UtcNow + TimeSpan.FromSeconds(3)).ResponseAsync;
             return member.Id;
@@ -256,11 +256,11 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
     private async Task ReadyNodesAsync(ClusterState state)
     {
         var status = session.Runner.Status;
-        foreach (var node in state.Nodes.Living.Where(n => n.State == NodeState.Commissioning))
+        foreach (var node in state.Nodes.Active.Where(n => n.State == NodeState.Commissioning))
         {
             var progress = status.Members.FirstOrDefault(m => m.Id == node.Member);
             var hasAll = node.Member == status.Self
-                || (node.Member.IsNone && overseeing.HasCaughtUp(node.Id))
+                || (node.Member.IsNone && leaderLoop.HasCaughtUp(node.Id))
                 || progress is { EverHeard: true, State: ReplicationState.Replicate, SilentTicks: < 50 } && status.Commit - progress.Match < 256;
             if (hasAll)
             {
@@ -268,7 +268,7 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
                 {
                     Node = node.Id.Value,
                     From = node.State.Word(),
-                    To = node.Returning.Word(),
+                    To = node.StateOnReturn.Word(),
                 });
             }
         }
@@ -278,20 +278,20 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
     /// Updates the Raft members from the node records: a changed address is used for replication, and a node that is no longer a
     /// manager stops voting.
     /// </summary>
-    private async Task FollowNodesAsync(ClusterState state)
+    private async Task SyncMembersAsync(ClusterState state)
     {
         foreach (var member in session.Runner.Status.Configuration.Members.Values)
         {
-            if (state.Nodes.FindMember(member.Id) is { } node && Following(node, member) != member)
+            if (state.Nodes.FindMember(member.Id) is { } node && UpdatedMember(node, member) != member)
             {
                 await members.ChangeAsync(session, () => session.Runner.Status.Configuration.Members.TryGetValue(member.Id, out var now)
-                    ? [new MemberChange.Put(Following(node, now))]
+                    ? [new MemberChange.Put(UpdatedMember(node, now))]
                     : []);
             }
         }
     }
 
-    private static Member Following(Node node, Member member)
+    private static Member UpdatedMember(Node node, Member member)
     {
         var wanted = member.Wanted;
         if (!node.Has(Duty.Manager))
@@ -310,20 +310,20 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
     /// Finishes removals that a previous leader left incomplete: nodes that are being decommissioned, and members whose node is
     /// gone.
     /// </summary>
-    private async Task RemoveLeftMembersAsync()
+    private async Task RemoveDepartedMembersAsync()
     {
         // Read the members before the state, because a node that is admitted concurrently appears in the state before it becomes
         // a member.
         var configuration = session.Runner.Status.Configuration;
         var state = session.Store.Read().State;
-        foreach (var node in state.Nodes.Living.Where(n => n.State == NodeState.Decommissioning && !members.IsLeaving(n.Id)).ToList())
+        foreach (var node in state.Nodes.Active.Where(n => n.State == NodeState.Decommissioning && !members.IsLeaving(n.Id)).ToList())
         {
             await members.FinishLeavingAsync(session, node, "decommissioned", "", new Model.Actor(session.NodeName, -1, 0));
         }
 
         foreach (var member in configuration.Members.Values)
         {
-            if (state.Nodes.Find(new NodeId(member.Node)) is null or { IsGone: true })
+            if (state.Nodes.Find(new NodeId(member.Node)) is null or { IsRemoved: true })
             {
                 await members.RemoveAsync(session, member.Id);
             }
@@ -333,11 +333,11 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
     /// <summary>Removes nodes whose first join never completed. A node that rejoins has no time limit.</summary>
     private async Task ExpireJoinsAsync(ClusterState state)
     {
-        foreach (var node in state.Nodes.Living.Where(n => n is { State: NodeState.Commissioning, Transitions: <= 1 }))
+        foreach (var node in state.Nodes.Active.Where(n => n is { State: NodeState.Commissioning, Transitions: <= 1 }))
         {
-            var isHeard = node.Member.IsNone ? overseeing.Hears(node.Id) : HeardOf(node.Member);
-            _unheard[node.Id] = isHeard ? 0 : _unheard.GetValueOrDefault(node.Id) + (int)(Pace.TotalMilliseconds / 10);
-            if (_unheard[node.Id] > JoinPatienceTicks)
+            var isResponsive = node.Member.IsNone ? leaderLoop.IsReporting(node.Id) : IsResponsive(node.Member);
+            _silentTicks[node.Id] = isResponsive ? 0 : _silentTicks.GetValueOrDefault(node.Id) + (int)(RoundInterval.TotalMilliseconds / 10);
+            if (_silentTicks[node.Id] > JoinTimeoutTicks)
             {
                 await ProposeAsync("the join was never completed", e => e.DismissNode = new DismissNode { Node = node.Id.Value, Why = "expired" });
             }
@@ -350,19 +350,19 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
     /// </summary>
     private async Task PurgeAsync(ClusterState state)
     {
-        if (session.Time.NowMs - state.TimeMs >= Deletions.PaceMs && state.Running.Deleted.Values.Any(item => item.EndsMs > 0))
+        if (session.Time.NowMs - state.TimeMs >= Deletions.WriteIntervalMs && state.Running.Deleted.Values.Any(item => item.ExpiresMs > 0))
         {
             await ProposeAsync("deleted components are waiting to expire", e => e.PassTime = new PassTime());
             return;
         }
 
-        foreach (var deleted in state.Running.Deleted.Values.Where(item => item.EndsMs > 0 && item.EndsMs <= session.Time.NowMs))
+        foreach (var deleted in state.Running.Deleted.Values.Where(item => item.ExpiresMs > 0 && item.ExpiresMs <= session.Time.NowMs))
         {
-            await ProposeAsync("its retention period after the deletion has expired", e => e.DeleteComponent = new DeleteComponent { Name = deleted.Name, IfVersion = deleted.Version, Data = LeftData.Purged.Word() });
+            await ProposeAsync("its retention period after the deletion has expired", e => e.DeleteComponent = new DeleteComponent { Name = deleted.Name, IfVersion = deleted.Version, Data = DataRetention.Purged.Word() });
         }
     }
 
-    private bool HeardOf(MemberId member) =>
+    private bool IsResponsive(MemberId member) =>
         member == session.LogIdentity.Member
         || session.Runner.Status.Members.FirstOrDefault(m => m.Id == member) is { EverHeard: true, SilentTicks: < 100 };
 

@@ -21,13 +21,13 @@ namespace Pryvd.Leader;
 /// <summary>Changes the Raft membership on the leader, one change at a time, and removes nodes.</summary>
 internal sealed class Members(NodeHost host)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
     /// Instances that have not stopped by then are stopped by the node itself, once it learns that it was removed.
     /// </summary>
-    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan InstanceStopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<NodeId, bool> _leaving = new();
 
@@ -45,19 +45,19 @@ internal sealed class Members(NodeHost host)
     /// attempt.
     /// </summary>
     public Task ChangeAsync(MemberSession session, Func<IReadOnlyCollection<MemberChange>> changes) =>
-        UntilDoneAsync(() => session.Runner.ChangeAsync(changes()));
+        RetryUntilAppliedAsync(() => session.Runner.ChangeAsync(changes()));
 
     public Task RemoveAsync(MemberSession session, MemberId member) =>
         session.Runner.Status.Configuration.Find(member) is null
             ? Task.CompletedTask
-            : UntilDoneAsync(() => session.Runner.RemoveAsync(member));
+            : RetryUntilAppliedAsync(() => session.Runner.RemoveAsync(member));
 
     public async Task<WriteReply> DismissAsync(string name, string why, string cause, Actor actor, string requestId = "")
     {
         var session = host.RequireMember();
         var node = session.Store.Read().State.Nodes.Find(name)
             ?? throw Errors.NotFound($"The cluster knows no node {name}; see 'pryvd node list'.");
-        if (node.IsGone)
+        if (node.IsRemoved)
         {
             return new WriteReply { Index = node.Changed.Value };
         }
@@ -66,10 +66,10 @@ internal sealed class Members(NodeHost host)
         _leaving[node.Id] = true;
         try
         {
-            await BeginLeavingAsync(session, node, cause.Length > 0 ? cause : why, actor);
-            if (!node.IsSilent)
+            await MarkLeavingAsync(session, node, cause.Length > 0 ? cause : why, actor);
+            if (!node.IsUnresponsive)
             {
-                await EndInstancesAsync(session, node.Id);
+                await WaitForInstancesToStopAsync(session, node.Id);
             }
 
             return await FinishLeavingAsync(session, node, why, cause, actor, requestId);
@@ -87,29 +87,29 @@ internal sealed class Members(NodeHost host)
     /// Waits while the planner stops the instances whose home is on the leaving node. Once the node is removed, they may run
     /// elsewhere (S7).
     /// </summary>
-    private static async Task EndInstancesAsync(MemberSession session, NodeId node)
+    private static async Task WaitForInstancesToStopAsync(MemberSession session, NodeId node)
     {
-        var giveUp = Deadline.In(EndPatience);
-        while (!giveUp.IsOver && session.Store.Read().State.Running is var running && running.Assignments.On(node).Any(held => MayRun(held, running.StatusOf(held))))
+        var deadline = Deadline.In(InstanceStopTimeout);
+        while (!deadline.IsExpired && session.Store.Read().State.Running is var running && running.Assignments.On(node).Any(assignment => MayRun(assignment, running.StatusOf(assignment))))
         {
-            await Task.Delay(Pause);
+            await Task.Delay(RetryDelay);
         }
     }
 
-    private static bool MayRun(Assignment held, InstanceStatus? status) =>
-        held.Spec.KeepsData && !RunOnce.IsDone(held, status) && (held.Wanted || status is { State: not InstanceState.Stopped });
+    private static bool MayRun(Assignment assignment, InstanceStatus? status) =>
+        assignment.Spec.KeepsData && !RunOnce.IsDone(assignment, status) && (assignment.Wanted || status is { State: not InstanceState.Stopped });
 
     /// <summary>
     /// Marks the node as decommissioning first, so that the next leader can finish the removal. The certificate is revoked last,
     /// because a voter must take part in its own removal.
     /// </summary>
-    private static async Task BeginLeavingAsync(MemberSession session, Node node, string cause, Actor actor)
+    private static async Task MarkLeavingAsync(MemberSession session, Node node, string cause, Actor actor)
     {
         if (node.State != NodeState.Decommissioning && NodeLifecycle.Allows(node.State, NodeState.Decommissioning))
         {
-            var mark = RequestIds.Envelope("", actor, cause);
-            mark.ChangeNodeState = new ChangeNodeState { Node = node.Id.Value, From = node.State.Word(), To = NodeState.Decommissioning.Word() };
-            await LeaderCalls.ProposeAsync(session, mark);
+            var envelope = RequestIds.Envelope("", actor, cause);
+            envelope.ChangeNodeState = new ChangeNodeState { Node = node.Id.Value, From = node.State.Word(), To = NodeState.Decommissioning.Word() };
+            await LeaderCalls.ProposeAsync(session, envelope);
         }
     }
 
@@ -127,11 +127,11 @@ internal sealed class Members(NodeHost host)
         {
             return new WriteReply { Index = (await LeaderCalls.ProposeAsync(session, envelope)).Index };
         }
-        catch (RpcException refusal) when (refusal.StatusCode == StatusCode.FailedPrecondition
-            && session.Store.Read().State.Nodes.Find(node.Id) is { IsGone: true } gone)
+        catch (RpcException rejection) when (rejection.StatusCode == StatusCode.FailedPrecondition
+            && session.Store.Read().State.Nodes.Find(node.Id) is { IsRemoved: true } removed)
         {
             // The leader's duties finished the same removal first.
-            return new WriteReply { Index = gone.Changed.Value };
+            return new WriteReply { Index = removed.Changed.Value };
         }
     }
 
@@ -139,7 +139,7 @@ internal sealed class Members(NodeHost host)
     {
         var session = host.RequireMember();
         var member = Find(session, request.Member);
-        if (session.Store.Read().State.Nodes.Find(new NodeId(member.Node)) is { IsGone: false } node && node.Member == member.Id)
+        if (session.Store.Read().State.Nodes.Find(new NodeId(member.Node)) is { IsRemoved: false } node && node.Member == member.Id)
         {
             // Decommission the node too. Otherwise it would stay ready without a member.
             return await DismissAsync(node.Name, "decommissioned", "its member was removed", actor);
@@ -170,18 +170,18 @@ internal sealed class Members(NodeHost host)
         }
     }
 
-    private static async Task UntilDoneAsync(Func<Task<ProposalResult>> ask)
+    private static async Task RetryUntilAppliedAsync(Func<Task<ProposalResult>> propose)
     {
-        var giveUp = Deadline.In(Patience);
+        var deadline = Deadline.In(ChangeTimeout);
         while (true)
         {
-            var result = await ask();
+            var result = await propose();
             switch (result.Status)
             {
                 case ProposalStatus.Applied:
                     return;
-                case ProposalStatus.Invalid or ProposalStatus.Busy when !giveUp.IsOver:
-                    await Task.Delay(Pause);
+                case ProposalStatus.Invalid or ProposalStatus.Busy when !deadline.IsExpired:
+                    await Task.Delay(RetryDelay);
                     break;
                 case ProposalStatus.Invalid:
                     throw new RpcException(new Status(StatusCode.FailedPrecondition, $"The members cannot be changed: {result.Reason}"));

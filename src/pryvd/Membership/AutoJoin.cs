@@ -13,8 +13,8 @@ namespace Pryvd.Membership;
 /// </summary>
 internal static class AutoJoin
 {
-    private static readonly TimeSpan Shortest = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(60);
 
     /// <summary>Returns when the node is in a cluster, or immediately if automatic joining is not configured.</summary>
     public static async Task RunAsync(NodeHost host, CancellationToken stop)
@@ -24,7 +24,7 @@ internal static class AutoJoin
             return;
         }
 
-        for (var pause = Shortest; host.Standing == NodeStanding.New; pause = TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, Longest.Ticks)))
+        for (var backoff = MinBackoff; host.Phase == NodePhase.New; backoff = TimeSpan.FromTicks(Math.Min(2 * backoff.Ticks, MaxBackoff.Ticks)))
         {
             try
             {
@@ -32,23 +32,23 @@ internal static class AutoJoin
             }
             catch (Exception failure) when (failure is RpcException or IdentityException)
             {
-                var reason = failure is RpcException rpc ? LostCall.Reason(rpc) : failure.Message;
-                host.Explain($"Automatic join has not succeeded yet: {reason}");
-                host.Logger.LogWarning("Automatic join has not succeeded yet: {Reason} Retrying in {Seconds} s", reason, pause.TotalSeconds);
-                await Task.Delay(pause, host.Clock, stop);
+                var reason = failure is RpcException rpc ? ConnectionFailure.Reason(rpc) : failure.Message;
+                host.SetError($"Automatic join has not succeeded yet: {reason}");
+                host.Logger.LogWarning("Automatic join has not succeeded yet: {Reason} Retrying in {Seconds} s", reason, backoff.TotalSeconds);
+                await Task.Delay(backoff, host.Clock, stop);
             }
         }
     }
 
     private static async Task<bool> JoinAsync(NodeHost host, string file, CancellationToken stop)
     {
-        if (host.Standing != NodeStanding.New)
+        if (host.Phase != NodePhase.New)
         {
             return false;
         }
 
-        var (text, problem) = FileText.Of(KeyFile.Read(file));
-        var token = text?.Trim() ?? throw new IdentityException($"{file} {problem}");
+        var (text, error) = FileText.Decode(KeyFile.Read(file));
+        var token = text?.Trim() ?? throw new IdentityException($"{file} {error}");
         host.Logger.LogInformation("Joining {Peers} automatically", string.Join(", ", host.Options.Peers));
         await JoinFlow.RunAsync(host, host.Options.Peers, token, "", [], until: null, stop);
         return true;

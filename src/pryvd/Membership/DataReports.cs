@@ -31,7 +31,7 @@ internal static class DataReports
         {
             var session = host.RequireSession();
             var state = session.Store.Read().State;
-            var instance = InstanceId.Of(decision.Component, decision.Ordinal);
+            var instance = InstanceId.FromNumber(decision.Component, decision.Ordinal);
             var held = state.Running.Assignments.Find(instance) ?? throw Errors.NotFound($"There is no instance {instance}.");
             var envelope = RequestIds.Envelope("", actor, decision.Reason);
             envelope.Decide = new Decide { Decisions = { DataHistories.Replacement(state, held, decision.Reason) } };
@@ -49,7 +49,7 @@ internal static class DataReports
         LeaderCalls leader, ClusterSession session, Assignment held, string reason, CancellationToken cancel)
     {
         var state = session.Store.Read().State;
-        var hasLeader = session.Leads || (session.Leader is not null && session.LeaderSilence < StartCheck.Pace);
+        var hasLeader = session.Leads || (session.Leader is not null && session.LeaderSilence < StartCheck.ReminderInterval);
         if (DataHistories.AreKnown(state) && (hasLeader || held.Standby is not null))
         {
             await CallAsync(leader, session, ReplacementMethod, DataHistories.Replacement(state, held, reason), cancel);

@@ -32,7 +32,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     private readonly NodeId _self = new(session.NodeId);
     private bool _isStartCounted;
 
-    private DiskTrust Trust => session.Parts.Trust;
+    private DiskTrust Trust => session.Context.Trust;
 
     private ClusterState State => session.Store.Read().State;
 
@@ -112,7 +112,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     private async Task JudgeHomesAsync(Dictionary<InstanceId, long> standbys, bool isLed, CancellationToken cancel)
     {
         var state = State;
-        var homesMs = HomesTime.Read(host.Folder);
+        var homesMs = HomesLastUsedFile.Read(host.Folder);
         var isOld = homesMs is { } usedMs && standbys.Any(copy => CopyPolicy.ProvesOldDisk(state, _self, copy.Key, usedMs, copy.Value));
         if (!isLed)
         {
@@ -136,7 +136,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         if (!_isStartCounted)
         {
             _isStartCounted = true;
-            session.Parts.CountStart();
+            session.Context.CountStart();
         }
 
         Trust.Verify();
@@ -174,11 +174,11 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             return false;
         }
 
-        await StartCheck.RequireAloneAsync(session.Parts, session.Epoch, proof.Addresses, cancel);
+        await StartCheck.RequireAloneAsync(session.Context, session.Epoch, proof.Addresses, cancel);
         cancel.ThrowIfCancellationRequested();
 
         // This ends the session, so it must not be awaited by one of the session's duties.
-        var problem = SessionException.OfOldDisk(host.Folder, State);
+        var problem = SessionException.ForOutdatedDisk(host.Folder, State);
         _ = Task.Run(() => host.RejoinWithOldDiskAsync(session, problem), CancellationToken.None);
         await session.Ended;
         return true;
@@ -186,7 +186,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
 
     private bool ProvesOldLog(StartAnswer answer)
     {
-        var (starts, hours) = session.Parts.Counted;
+        var (starts, hours) = session.Context.Counters;
         var isCountBehind = answer.Starts > starts || answer.Hours > hours + HoursTolerance;
         if (session is MemberSession member)
         {
@@ -200,10 +200,10 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     private Dictionary<string, string> PeersToAsk(ClusterState state, bool withMembers)
     {
         var keepers = state.Running.Assignments.On(_self).SelectMany(held => new[] { held.Standby, held.History.FormerStandby })
-            .Concat(state.Running.LeftHomes.Values.Where(left => left.Node == _self).Select(left => left.Standby))
+            .Concat(state.Running.OrphanedHomes.Values.Where(left => left.Node == _self).Select(left => left.Standby))
             .OfType<NodeId>()
             .Select(keeper => state.Nodes.Find(keeper))
-            .Where(node => node is { IsGone: false } && (withMembers || !node.IsSilent))
+            .Where(node => node is { IsRemoved: false } && (withMembers || !node.IsUnresponsive))
             .Select(node => (Node: node!.Id.Value, node.Address));
         var members = session.Configuration.All.Where(_ => withMembers).Select(member => (member.Node, member.Address));
         return keepers.Concat(members)
@@ -228,10 +228,10 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
 
     private async Task<StartAnswer?> AskAsync(string node, string address, CancellationToken cancel)
     {
-        var own = (session as MemberSession)?.LogIdentity ?? NewData.IdentityOf(session.ClusterId, MemberId.None, session.Epoch);
-        var question = PeerProtocol.StartOf(own, session.Parts.Run, host.Address);
+        var own = (session as MemberSession)?.LogIdentity ?? InitialNodeData.IdentityOf(session.ClusterId, MemberId.None, session.Epoch);
+        var question = PeerProtocol.StartOf(own, session.Context.RunId, host.Address);
         question.Start.WithStandbys = true;
-        var answer = await StartCheck.AskAsync(session.Channels, question, node, address, cancel, AnswerTimeout);
+        var answer = await StartCheck.QueryPeerAsync(session.Channels, question, node, address, cancel, AnswerTimeout);
         return answer?.Start;
     }
 }

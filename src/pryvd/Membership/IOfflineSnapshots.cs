@@ -6,7 +6,7 @@ namespace Pryvd.Membership;
 public interface IOfflineSnapshots
 {
     /// <summary>Reads the whole snapshot and verifies it.</summary>
-    Task<SnapshotFacts> Inspect(string file, CancellationToken stop);
+    Task<SnapshotSummary> Inspect(string file, CancellationToken stop);
 
     /// <summary>Restores a snapshot into an empty data folder, as the state of a new epoch.</summary>
     Task<RestoredState> Restore(RestoreRequest request, CancellationToken stop);
@@ -44,7 +44,7 @@ public sealed record RestoredState(string Cluster, string Node, long Epoch, long
 /// <param name="Bytes">Size of the file.</param>
 /// <param name="Nodes">Number of nodes.</param>
 /// <param name="Vars">Number of variables.</param>
-public sealed record SnapshotFacts(
+public sealed record SnapshotSummary(
     int Format, string Cluster, string ClusterId, long Epoch, long Term, long Index, uint ClusterVersion, string Digest, long Bytes, int Nodes, int Vars);
 
 /// <summary>Thrown when a snapshot cannot be read or restored. The message says what happened, why, and what to do.</summary>

@@ -24,25 +24,25 @@ internal static class InitFlow
     /// </summary>
     public static async Task<string> RunAsync(NodeHost host, string clusterName, string group, IEnumerable<VarWrite> vars)
     {
-        Leftovers.MoveAside(host.Folder, "before-init", host.Clock.GetUtcNow());
+        PreviousMembershipData.MoveAside(host.Folder, "before-init", host.Clock.GetUtcNow());
         var cluster = Guid.NewGuid();
         var clusterId = cluster.ToString("N");
         var now = host.Clock.GetUtcNow();
         using var authority = ClusterAuthority.Create(clusterName, clusterId, now);
         using var recovery = RecoveryKey.Create();
-        using var custody = new CustodyKeys(authority.ExportKey(), ClusterSealing.NewKey());
+        using var clusterKeys = new ClusterKeys(authority.ExportKey(), ClusterSealer.NewKey());
 
         var member = MemberIds.New();
         var name = new CertifiedName(clusterId, MemberIds.NewNodeId());
         var issued = Issue(host, authority, name, now);
-        var node = NodeFacts.Record(host, name.NodeId, member.ToString(), group, issued);
+        var node = LocalNodeInfo.CreateRecord(host, name.NodeId, member.ToString(), group, issued);
         var bootstrap = new BootstrapCluster
         {
             ClusterId = clusterId,
             Name = clusterName,
             Node = node,
             AuthorityCertificate = ByteString.CopyFrom(authority.Certificate.RawData),
-            WrappedKeys = ByteString.CopyFrom(custody.WrapFor(recovery.PublicKey, clusterId)),
+            WrappedKeys = ByteString.CopyFrom(clusterKeys.WrapFor(recovery.PublicKey, clusterId)),
             RecoveryPublicKey = ByteString.CopyFrom(recovery.PublicKey),
             ClusterVersion = CommandVersions.First,
         };
@@ -52,7 +52,7 @@ internal static class InitFlow
         const UnixFileMode ownerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         DurableFile.Write(recoveryPath, System.Text.Encoding.ASCII.GetBytes(recovery.Write(clusterName, clusterId)), ownerOnly);
         DurableFile.Write(BootstrapPath(host.Folder), bootstrap.ToByteArray(), ownerOnly);
-        host.IdentityFolder.Custody.Store(custody, authority.Certificate.RawData);
+        host.IdentityFolder.KeyStore.Store(clusterKeys, authority.Certificate.RawData);
         CreateLog(host, new LogIdentity(cluster, member, Epoch.First), new Member(member, name.NodeId, host.Address, MemberRole.Voter));
         host.IdentityFolder.Install(
             new ClusterFile(clusterId, clusterName, name.NodeId, host.Options.Name), issued.Der, authority.Certificate.RawData);
@@ -66,7 +66,7 @@ internal static class InitFlow
     private static IssuedCertificate Issue(NodeHost host, ClusterAuthority authority, CertifiedName name, DateTimeOffset now)
     {
         using var key = host.IdentityFolder.NextKey();
-        return authority.Issue(NodeRequest.Create(key), name, ClusterAuthority.DefaultValidity, now);
+        return authority.Issue(NodeCertificateRequest.Create(key), name, ClusterAuthority.DefaultValidity, now);
     }
 
     private static void CreateLog(NodeHost host, LogIdentity identity, Member self)

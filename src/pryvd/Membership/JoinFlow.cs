@@ -17,9 +17,9 @@ namespace Pryvd.Membership;
 /// </summary>
 internal static class JoinFlow
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(15);
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Returns when the session has started. The caller must wait for the state to be replicated.</summary>
     /// <param name="until">Deadline for retries, or null to try each peer once.</param>
@@ -27,9 +27,9 @@ internal static class JoinFlow
         NodeHost host, IReadOnlyList<HostAndPort> peers, string tokenText, string group, IEnumerable<VarWrite> vars, DateTime? until, CancellationToken cancel)
     {
         var token = JoinToken.Parse(tokenText);
-        var request = MakeRequest(host, tokenText, group, vars);
-        var reply = await AskAsync(host, peers, token, request, until, cancel);
-        if (AuthorityFingerprint.OfEncoded(reply.AuthorityCertificate.Span).Equals(token.Authority))
+        var request = CreateRequest(host, tokenText, group, vars);
+        var reply = await RequestWithRetryAsync(host, peers, token, request, until, cancel);
+        if (AuthorityFingerprint.FromEncoded(reply.AuthorityCertificate.Span).Equals(token.Authority))
         {
             Install(host, reply);
             await host.StartSessionAsync();
@@ -39,38 +39,38 @@ internal static class JoinFlow
         throw new IdentityException("The admitting node returned a different certificate authority than the token names. Do not trust that node.");
     }
 
-    private static AdmitRequest MakeRequest(NodeHost host, string token, string group, IEnumerable<VarWrite> vars)
+    private static AdmitRequest CreateRequest(NodeHost host, string token, string group, IEnumerable<VarWrite> vars)
     {
         using var key = host.IdentityFolder.NextKey();
         var request = new AdmitRequest
         {
             ProtocolVersion = PeerProtocol.Version,
             Token = token,
-            CertificateRequest = ByteString.CopyFrom(NodeRequest.Create(key)),
-            Node = NodeFacts.Record(host, "", MemberIds.New().ToString(), group, null),
+            CertificateRequest = ByteString.CopyFrom(NodeCertificateRequest.Create(key)),
+            Node = LocalNodeInfo.CreateRecord(host, "", MemberIds.New().ToString(), group, null),
         };
         request.Vars.AddRange(vars);
         return request;
     }
 
-    private static async Task<AdmitReply> AskAsync(
+    private static async Task<AdmitReply> RequestWithRetryAsync(
         NodeHost host, IReadOnlyList<HostAndPort> peers, JoinToken token, AdmitRequest request, DateTime? until, CancellationToken cancel)
     {
         while (true)
         {
             try
             {
-                return await AskOnceAsync(host, peers, token, request, cancel);
+                return await TryPeersAsync(host, peers, token, request, cancel);
             }
-            catch (RpcException failure) when (failure.StatusCode == StatusCode.Unavailable && DateTime.UtcNow + Pause < until)
+            catch (RpcException failure) when (failure.StatusCode == StatusCode.Unavailable && DateTime.UtcNow + RetryDelay < until)
             {
                 host.Logger.LogInformation("{Reason} Retrying", failure.Status.Detail);
-                await Task.Delay(Pause, cancel);
+                await Task.Delay(RetryDelay, cancel);
             }
         }
     }
 
-    private static async Task<AdmitReply> AskOnceAsync(
+    private static async Task<AdmitReply> TryPeersAsync(
         NodeHost host, IReadOnlyList<HostAndPort> peers, JoinToken token, AdmitRequest request, CancellationToken cancel)
     {
         var failures = new List<string>();
@@ -79,13 +79,13 @@ internal static class JoinFlow
             try
             {
                 // On a machine with several networks, advertise the address that this peer sees.
-                await host.Own.LookAsync([$"{peer}"]);
+                await host.OwnAddress.RefreshAsync([$"{peer}"]);
                 request.Node.Address = host.Address;
-                return await AskAsync(host, peer, token, request, cancel);
+                return await RequestAdmissionAsync(host, peer, token, request, cancel);
             }
             catch (RpcException failure) when (failure.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Internal)
             {
-                failures.Add($"{peer}: {LostCall.Reason(failure)}");
+                failures.Add($"{peer}: {ConnectionFailure.Reason(failure)}");
             }
         }
 
@@ -94,31 +94,31 @@ internal static class JoinFlow
             $"No peer admitted this node. {string.Join("; ", failures)}. Check the address, that pryvd runs there and that its peer port is open; the token may be used again."));
     }
 
-    private static async Task<AdmitReply> AskAsync(
+    private static async Task<AdmitReply> RequestAdmissionAsync(
         NodeHost host, HostAndPort peer, JoinToken token, AdmitRequest request, CancellationToken cancel)
     {
-        string? refusal = null;
+        string? rejection = null;
         var handler = GrpcTransport.Tcp();
-        handler.SslOptions = PeerTls.Joiner(token.Authority, host.Clock, check => refusal = check.Reason);
+        handler.SslOptions = PeerTls.Joiner(token.Authority, host.Clock, check => rejection = check.Reason);
         using var channel = GrpcChannel.ForAddress($"https://{peer}", new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true });
         try
         {
             return await new Admission.AdmissionClient(channel)
-                .AdmitAsync(request, deadline: DateTime.UtcNow + Patience, cancellationToken: cancel).ResponseAsync;
+                .AdmitAsync(request, deadline: DateTime.UtcNow + RequestTimeout, cancellationToken: cancel).ResponseAsync;
         }
-        catch (RpcException) when (refusal is not null)
+        catch (RpcException) when (rejection is not null)
         {
-            throw new RpcException(new Status(StatusCode.FailedPrecondition, $"{peer} does not belong to the cluster that issued the token. {refusal}"));
+            throw new RpcException(new Status(StatusCode.FailedPrecondition, $"{peer} does not belong to the cluster that issued the token. {rejection}"));
         }
     }
 
     private static void Install(NodeHost host, AdmitReply reply)
     {
-        Leftovers.MoveAside(host.Folder, "before-join", host.Clock.GetUtcNow());
-        NewData.Create(host.Folder, reply.ClusterId, reply.Member, new Epoch(reply.Epoch));
+        PreviousMembershipData.MoveAside(host.Folder, "before-join", host.Clock.GetUtcNow());
+        InitialNodeData.Create(host.Folder, reply.ClusterId, reply.Member, new Epoch(reply.Epoch));
         DurableFile.CreateFolder(host.Folder.IdentityPath);
-        new PeerBook(host.Folder.PeersPath, reply.NodeId).Remember(reply.Peers);
-        host.IdentityFolder.Custody.Drop();
+        new PeerAddressFile(host.Folder.PeersPath, reply.NodeId).Remember(reply.Peers);
+        host.IdentityFolder.KeyStore.Drop();
         host.IdentityFolder.Install(
             new ClusterFile(reply.ClusterId, reply.ClusterName, reply.NodeId, host.Options.Name),
             reply.Certificate.ToByteArray(),

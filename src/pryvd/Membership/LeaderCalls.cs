@@ -18,14 +18,14 @@ namespace Pryvd.Membership;
 /// </summary>
 public sealed class LeaderCalls(NodeHost host)
 {
-    private static readonly TimeSpan DefaultPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(250);
 
     private readonly Dictionary<string, Handler> _handlers = new(StringComparer.Ordinal);
 
-    private sealed record Handler(MessageParser Parser, Func<IMessage, Actor, CancellationToken, Task<IMessage>> Run, bool IsQuick);
+    private sealed record Handler(MessageParser Parser, Func<IMessage, Actor, CancellationToken, Task<IMessage>> Run, bool RunsInline);
 
     /// <summary>
     /// Registers a leader handler that runs after a linearizable read barrier. A new leader may still have to apply what its
@@ -41,19 +41,19 @@ public sealed class LeaderCalls(NodeHost host)
             async (request, actor, cancel) => await host.RequireSession().ReadIndexAsync().WaitAsync(cancel) is null
                 ? throw new NotLeaderException()
                 : await handle(request, actor, cancel),
-            isQuick: false);
+            runsInline: false);
 
     /// <summary>
     /// Registers a leader handler without a read barrier, for a method that needs no state or ensures freshness itself.
     /// </summary>
     /// <param name="method">Full name of the method.</param>
     /// <param name="handle">Throws RpcException for errors that the caller should see.</param>
-    /// <param name="isQuick">True if the handler is fast enough to run on the thread that reads forwarded calls, where it delays
+    /// <param name="runsInline">True if the handler is fast enough to run on the thread that reads forwarded calls, where it delays
     /// other calls.</param>
-    public void Register<TRequest>(string method, Func<TRequest, Actor, CancellationToken, Task<IMessage>> handle, bool isQuick)
+    public void Register<TRequest>(string method, Func<TRequest, Actor, CancellationToken, Task<IMessage>> handle, bool runsInline)
         where TRequest : IMessage<TRequest>, new() =>
         _handlers[method] = new Handler(
-            new MessageParser<TRequest>(() => new TRequest()), (request, actor, cancel) => handle((TRequest)request, actor, cancel), isQuick);
+            new MessageParser<TRequest>(() => new TRequest()), (request, actor, cancel) => handle((TRequest)request, actor, cancel), runsInline);
 
     /// <summary>Runs a call from the local socket or from a joining node on the leader.</summary>
     public Task<TReply> CallAsync<TReply>(IMessage request, ServerCallContext context, Actor actor)
@@ -66,20 +66,20 @@ public sealed class LeaderCalls(NodeHost host)
     {
         var session = host.RequireSession();
         RequestIds.Ensure(request, session.Store.Applied);
-        var giveUp = Deadline.Of(deadline, Margin, DefaultPatience);
-        var pause = FirstPause;
+        var retryDeadline = Deadline.FromCall(deadline, Margin, DefaultTimeout);
+        var backoff = InitialBackoff;
         while (true)
         {
             try
             {
                 return session.Leads
                     ? (TReply)await HandleAsync(method, request, actor, cancel)
-                    : await ForwardAsync<TReply>(session, method, request, actor, giveUp, cancel);
+                    : await ForwardAsync<TReply>(session, method, request, actor, retryDeadline, cancel);
             }
-            catch (NotLeaderException) when (pause < giveUp.Left)
+            catch (NotLeaderException) when (backoff < retryDeadline.Remaining)
             {
-                await Task.Delay(pause, cancel);
-                pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
+                await Task.Delay(backoff, cancel);
+                backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
             }
             catch (NotLeaderException)
             {
@@ -92,7 +92,7 @@ public sealed class LeaderCalls(NodeHost host)
     public async Task<ByteString> AnswerAsync(string method, ByteString request, Actor actor, CancellationToken cancel)
     {
         var handler = Find(method);
-        if (!handler.IsQuick)
+        if (!handler.RunsInline)
         {
             await Task.Yield();
         }
@@ -149,13 +149,13 @@ public sealed class LeaderCalls(NodeHost host)
 
         try
         {
-            var forward = new ForwardRequest { Method = method, Request = request.ToByteString(), Actor = ActorMessage.Of(actor), Remote = actor.Remote };
-            var reply = await session.Forwarding.CallAsync(leader, forward, CallPatience.For(deadline.Left, moved, cancel));
+            var forward = new ForwardRequest { Method = method, Request = request.ToByteString(), Actor = ActorMessage.ToProto(actor), Remote = actor.Remote };
+            var reply = await session.Forwarding.CallAsync(leader, forward, CallDeadline.For(deadline.Remaining, moved, cancel));
             return (StatusCode)reply.Status switch
             {
                 StatusCode.OK => Replies<TReply>.Parser.ParseFrom(reply.Reply.Span),
                 StatusCode.Unavailable => throw new NotLeaderException(),
-                var refused => throw new RpcException(new Status(refused, WithAge(reply.Message, session, leader, refused))),
+                var refused => throw new RpcException(new Status(refused, AddUpgradeHint(reply.Message, session, leader, refused))),
             };
         }
         catch (RpcException failure) when (failure.StatusCode is StatusCode.Unavailable or StatusCode.Internal or StatusCode.Cancelled)
@@ -172,9 +172,9 @@ public sealed class LeaderCalls(NodeHost host)
     /// Adds an upgrade hint if the leader runs an older release, whose rejection of an unknown feature does not mention the
     /// version.
     /// </summary>
-    private static string WithAge(string message, ClusterSession session, PeerAt leader, StatusCode refused) =>
+    private static string AddUpgradeHint(string message, ClusterSession session, PeerEndpoint leader, StatusCode refused) =>
         refused is StatusCode.InvalidArgument or StatusCode.Unimplemented && session.Store.Read().State.Nodes.Find(new Model.NodeId(leader.Node)) is { CommandVersion: < CommandVersions.Known } older
-            ? $"{Model.Sentence.Of(message)} The leader, node {older.Name}, runs pryvd {CommandVersions.ReleaseOf(older)}: if this is a newer feature, upgrade that node first."
+            ? $"{Model.Sentence.WithPeriod(message)} The leader, node {older.Name}, runs pryvd {CommandVersions.ReleaseOf(older)}: if this is a newer feature, upgrade that node first."
             : message;
 
     private static class Replies<TReply>

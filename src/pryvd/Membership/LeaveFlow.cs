@@ -11,17 +11,17 @@ namespace Pryvd.Membership;
 /// </summary>
 internal static class LeaveFlow
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Transfers leadership to another voter. Returns true if this node is no longer the leader.</summary>
     public static async Task<bool> HandOverAsync(MemberSession session, CancellationToken cancel)
     {
-        var giveUp = Deadline.In(Patience);
+        var deadline = Deadline.In(TransferTimeout);
         await session.Runner.TransferAsync(MemberId.None);
-        while (session.Runner.Status is { Role: RaftRole.Leader, IsTransferring: true } && !giveUp.IsOver)
+        while (session.Runner.Status is { Role: RaftRole.Leader, IsTransferring: true } && !deadline.IsExpired)
         {
-            await Task.Delay(Pause, cancel);
+            await Task.Delay(PollInterval, cancel);
         }
 
         return session.Runner.Status.Role != RaftRole.Leader;
@@ -33,18 +33,18 @@ internal static class LeaveFlow
     public static async Task<string?> WipeAsync(NodeHost host, bool purge)
     {
         await host.StopSessionAsync();
-        await host.Workloads.EndRunsAsync();
-        host.IdentityFolder.Custody.Drop();
-        var kept = Leftovers.MoveAside(host.Folder, "left", host.Clock.GetUtcNow());
-        var keptIdentity = kept is null || purge ? null : Path.Combine(kept, "identity");
-        host.IdentityFolder.Wipe(keptIdentity);
-        if (purge && kept is not null)
+        await host.Workloads.StopAllRunsAsync();
+        host.IdentityFolder.KeyStore.Drop();
+        var archive = PreviousMembershipData.MoveAside(host.Folder, "left", host.Clock.GetUtcNow());
+        var identityArchive = archive is null || purge ? null : Path.Combine(archive, "identity");
+        host.IdentityFolder.Wipe(identityArchive);
+        if (purge && archive is not null)
         {
-            WholeFolder.Delete(kept);
-            kept = null;
+            DirectoryTree.Delete(archive);
+            archive = null;
         }
 
-        host.BecomeNew();
-        return kept;
+        host.ResetToNew();
+        return archive;
     }
 }

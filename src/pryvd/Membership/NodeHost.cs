@@ -19,48 +19,48 @@ namespace Pryvd.Membership;
 public sealed class NodeHost : IAsyncDisposable
 {
     private readonly Func<IWorkloads> _workloads;
-    private readonly Turns _turns = new();
+    private readonly AsyncLock _lock = new();
     private readonly TaskCompletionSource<Exception> _fatal = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stop = new();
-    private readonly Rejoining _rejoining = new();
+    private readonly RejoinTask _rejoin = new();
     private volatile ClusterSession? _session;
     private volatile NodeIdentity? _identity;
     private readonly Task<NodeIdentity>? _loading;
-    private StateAhead? _ahead;
+    private StatePreloader? _preloadedState;
 
     /// <param name="workloads">Returns the agent, which is created after the host because it needs the host itself.</param>
     public NodeHost(DaemonOptions options, TimeProvider clock, ILogger logger, Func<IWorkloads> workloads)
     {
         _workloads = workloads;
-        (Options, Own, Clock, Logger, Copy) = (options, new OwnAddress(options, clock), clock, logger, new SeenCopy(clock));
-        Folder = DataFolder.Of(options.DataDir, options.IdentityDir);
+        (Options, OwnAddress, Clock, Logger, CloneDetector) = (options, new OwnAddress(options, clock), clock, logger, new CloneDetector(clock));
+        Folder = DataFolder.Create(options.DataDir, options.IdentityDir);
         IdentityFolder = new IdentityFolder(Folder.IdentityPath);
         if (IdentityFolder.Exists)
         {
             // The socket answers before the log and state are loaded. A node with an identity must not look new during that time,
             // or it would accept an init.
-            (Standing, Problem) = (NodeStanding.Joining, "The daemon is starting and is loading its log and state.");
+            (Phase, Error) = (NodePhase.Joining, "The daemon is starting and is loading its log and state.");
 
             // Load and verify keys and certificates while the ports are being opened.
             _loading = Task.Run(IdentityFolder.Load);
-            _ahead = HasState ? StateAhead.Begin(Folder) : null;
+            _preloadedState = HasState ? StatePreloader.Start(Folder) : null;
         }
     }
 
     public DaemonOptions Options { get; }
 
     /// <summary>Tracks the address at which peers reach this node.</summary>
-    public OwnAddress Own { get; }
+    public OwnAddress OwnAddress { get; }
 
     /// <summary>The host:port at which peers currently reach this node.</summary>
-    public string Address => Own.Current;
+    public string Address => OwnAddress.Current;
 
     public TimeProvider Clock { get; }
 
-    public SeenCopy Copy { get; }
+    public CloneDetector CloneDetector { get; }
 
     /// <summary>Cancelled when the daemon shuts down.</summary>
-    internal CancellationToken Ending => _stop.Token;
+    internal CancellationToken Stopping => _stop.Token;
 
     public ILogger Logger { get; }
 
@@ -68,18 +68,18 @@ public sealed class NodeHost : IAsyncDisposable
 
     public IdentityFolder IdentityFolder { get; }
 
-    public NodeStanding Standing
+    public NodePhase Phase
     {
         get;
         private set
         {
             field = value;
-            StandingChanged?.Invoke();
+            PhaseChanged?.Invoke();
         }
-    } = NodeStanding.New;
+    } = NodePhase.New;
 
     /// <summary>Why the node is not running normally, or empty.</summary>
-    public string Problem { get; private set; } = "";
+    public string Error { get; private set; } = "";
 
     /// <summary>Null unless the node is running in a cluster, or has stopped with its state still readable.</summary>
     public ClusterSession? Session => _session;
@@ -88,13 +88,13 @@ public sealed class NodeHost : IAsyncDisposable
     public NodeIdentity? Identity => _session?.Identity ?? _identity;
 
     /// <summary>The condition that impairs this node, such as a full disk, or null.</summary>
-    public Model.NodeTrouble? Trouble { get; set; }
+    public Model.NodeCondition? Condition { get; set; }
 
     /// <summary>Completes when the process must exit because of an unrecoverable failure.</summary>
     public Task<Exception> Fatal => _fatal.Task;
 
-    /// <summary>Raised when <see cref="Standing"/> changes.</summary>
-    public event Action? StandingChanged;
+    /// <summary>Raised when <see cref="Phase"/> changes.</summary>
+    public event Action? PhaseChanged;
 
     /// <summary>Raised when a session has started, so that its background tasks can start.</summary>
     public event Action<ClusterSession>? Started;
@@ -103,12 +103,12 @@ public sealed class NodeHost : IAsyncDisposable
 
     /// <summary>Returns the running session.</summary>
     /// <exception cref="Grpc.Core.RpcException">The node is not running in a cluster.</exception>
-    public ClusterSession RequireSession() => Standing switch
+    public ClusterSession RequireSession() => Phase switch
     {
-        NodeStanding.Running when _session is { } session => session,
-        NodeStanding.Running => throw Errors.NoLeader("This node's cluster membership is changing"),
-        NodeStanding.Stopped => throw Errors.Stopped(Problem),
-        NodeStanding.Joining => throw Errors.NoLeader("This node is still joining its cluster"),
+        NodePhase.Running when _session is { } session => session,
+        NodePhase.Running => throw Errors.NoLeader("This node's cluster membership is changing"),
+        NodePhase.Stopped => throw Errors.Stopped(Error),
+        NodePhase.Joining => throw Errors.NoLeader("This node is still joining its cluster"),
         _ => throw Errors.NotInCluster(),
     };
 
@@ -122,7 +122,7 @@ public sealed class NodeHost : IAsyncDisposable
     /// <summary>Resumes from the data folder, which holds no membership, a complete one, or one that has lost its log.</summary>
     public async Task StartAsync()
     {
-        using var turn = await _turns.TakeAsync();
+        using var lockScope = await _lock.AcquireAsync();
         if (_session is not null)
         {
             // An init or join over the socket has already started a session.
@@ -135,7 +135,7 @@ public sealed class NodeHost : IAsyncDisposable
             return;
         }
 
-        await TakeUpAsync(_loading is null ? IdentityFolder.Load() : await _loading);
+        await ResumeAsync(_loading is null ? IdentityFolder.Load() : await _loading);
     }
 
     /// <summary>
@@ -144,16 +144,16 @@ public sealed class NodeHost : IAsyncDisposable
     /// </summary>
     public async Task<T> ChangeAsync<T>(Func<Task<T>> step)
     {
-        using var turn = await _turns.TakeAsync();
-        await DropAheadAsync();
-        var (ran, belonged) = (_session is not null, IdentityFolder.Exists);
+        using var lockScope = await _lock.AcquireAsync();
+        await DisposePreloadedStateAsync();
+        var (hadSession, hadIdentity) = (_session is not null, IdentityFolder.Exists);
         try
         {
             return await step();
         }
-        catch (Exception failure) when (IsHalfWay(ran, belonged))
+        catch (Exception failure) when (IsIncomplete(hadSession, hadIdentity))
         {
-            await TakeUpAgainAsync(failure);
+            await ResumeAfterFailureAsync(failure);
             throw;
         }
     }
@@ -165,27 +165,27 @@ public sealed class NodeHost : IAsyncDisposable
 
     private async Task StartSessionAsync(NodeIdentity identity)
     {
-        var parts = new SessionParts(
-            Folder, identity, new PeerBook(Folder.PeersPath, identity.Cluster.NodeId), Own, Options.Datacenter, Clock, Logger) { Ahead = _ahead, Run = Copy.OwnRun };
+        var context = new SessionContext(
+            Folder, identity, new PeerAddressFile(Folder.PeersPath, identity.Cluster.NodeId), OwnAddress, Options.Datacenter, Clock, Logger) { Preloader = _preloadedState, RunId = CloneDetector.RunId };
         try
         {
-            _session = await SessionOpening.OpenAsync(this, parts, _stop.Token);
+            _session = await SessionFactory.OpenAsync(this, context, _stop.Token);
         }
-        catch (SessionException problem)
+        catch (SessionException error)
         {
-            Logger.Log(problem.Message == Problem ? LogLevel.Debug : LogLevel.Error, "This node cannot start: {Problem}", problem.Message);
-            (_identity, Standing, Problem) = (identity, NodeStanding.Stopped, problem.Message);
-            GivingWay.After(problem, this, parts);
+            Logger.Log(error.Message == Error ? LogLevel.Debug : LogLevel.Error, "This node cannot start: {Problem}", error.Message);
+            (_identity, Phase, Error) = (identity, NodePhase.Stopped, error.Message);
+            DuplicateNodeCheck.HandleStartFailure(error, this, context);
             return;
         }
         finally
         {
-            await DropAheadAsync();
+            await DisposePreloadedStateAsync();
         }
 
         var session = _session;
-        await session.RecallAddressAsync();
-        (_identity, Standing, Problem) = (identity, NodeStanding.Running, "");
+        await session.RestoreAddressAsync();
+        (_identity, Phase, Error) = (identity, NodePhase.Running, "");
         _ = WatchAsync(session);
         Started?.Invoke(session);
     }
@@ -204,29 +204,29 @@ public sealed class NodeHost : IAsyncDisposable
     public void Fail(Exception failure) => _fatal.TrySetResult(failure);
 
     /// <summary>Cancels a rejoin in progress, so that it cannot write into a membership that starts later.</summary>
-    public Task EndRejoiningAsync() => _rejoining.EndAsync();
+    public Task CancelRejoinAsync() => _rejoin.CancelAsync();
 
     /// <summary>Records why the node has not joined or rejoined a cluster yet.</summary>
-    public void Explain(string problem)
+    public void SetError(string error)
     {
-        if (Standing is NodeStanding.New or NodeStanding.Joining)
+        if (Phase is NodePhase.New or NodePhase.Joining)
         {
-            Problem = problem;
+            Error = error;
         }
     }
 
     /// <summary>Marks the node as not being in any cluster. Must be called within a membership step.</summary>
-    public void BecomeNew() => (_identity, Standing, Problem) = (null, NodeStanding.New, "");
+    public void ResetToNew() => (_identity, Phase, Error) = (null, NodePhase.New, "");
 
     /// <summary>Stops the session because this node can no longer continue as this member.</summary>
-    public async Task RetireAsync(ClusterSession session, string problem)
+    public async Task RetireAsync(ClusterSession session, string error)
     {
-        using var turn = await _turns.TakeAsync();
-        if (_session == session && Standing == NodeStanding.Running)
+        using var lockScope = await _lock.AcquireAsync();
+        if (_session == session && Phase == NodePhase.Running)
         {
             session.Stop();
-            (Standing, Problem) = (NodeStanding.Stopped, problem);
-            Logger.LogError("This node has stopped: {Problem}", problem);
+            (Phase, Error) = (NodePhase.Stopped, error);
+            Logger.LogError("This node has stopped: {Problem}", error);
         }
     }
 
@@ -253,10 +253,10 @@ public sealed class NodeHost : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        await _rejoining.EndAsync();
-        using (await _turns.TakeAsync())
+        await _rejoin.CancelAsync();
+        using (await _lock.AcquireAsync())
         {
-            await DropAheadAsync();
+            await DisposePreloadedStateAsync();
             await StopSessionAsync();
         }
 
@@ -267,21 +267,21 @@ public sealed class NodeHost : IAsyncDisposable
     /// Handles a recovery or restore of the cluster. The observer's state may contain changes that were discarded, so it is moved
     /// aside and downloaded again.
     /// </summary>
-    internal async Task BeginAnewAsync(ObserverSession session, Epoch epoch)
+    internal async Task ResetForNewEpochAsync(ObserverSession session, Epoch epoch)
     {
         try
         {
-            using var turn = await _turns.TakeAsync();
+            using var lockScope = await _lock.AcquireAsync();
             if (_session != session || epoch <= session.Epoch)
             {
                 return;
             }
 
             Logger.LogWarning("The cluster is in epoch {Epoch}; moving the state of epoch {Old} aside and downloading it again", epoch.Value, session.Epoch.Value);
-            Standing = NodeStanding.Joining;
+            Phase = NodePhase.Joining;
             await StopSessionAsync();
-            Leftovers.MoveAside(Folder, "before-epoch", Clock.GetUtcNow());
-            ObserverMark.Write(Folder, epoch);
+            PreviousMembershipData.MoveAside(Folder, "before-epoch", Clock.GetUtcNow());
+            ObserverMarker.Write(Folder, epoch);
             await StartSessionAsync();
         }
         catch (Exception failure)
@@ -291,16 +291,16 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>Ends a session whose disk turned out to be an older image, and rejoins. Running instances are not stopped.</summary>
-    internal async Task RejoinWithOldDiskAsync(ClusterSession session, SessionException problem)
+    internal async Task RejoinWithOldDiskAsync(ClusterSession session, SessionException error)
     {
         try
         {
-            using var turn = await _turns.TakeAsync();
-            if (_session == session && Standing == NodeStanding.Running)
+            using var lockScope = await _lock.AcquireAsync();
+            if (_session == session && Phase == NodePhase.Running)
             {
-                Standing = NodeStanding.Joining;
+                Phase = NodePhase.Joining;
                 await StopSessionAsync();
-                ComeBack(problem.Message, problem.DiskMs ?? 0);
+                StartRejoin(error.Message, error.DiskMs ?? 0);
             }
         }
         catch (Exception failure)
@@ -312,16 +312,16 @@ public sealed class NodeHost : IAsyncDisposable
     private bool HasState => DurableLog.Exists(new LibcDisk(Folder.LogPath)) || File.Exists(Folder.ObserverPath);
 
     /// <summary>Only the first session can use the preloaded state. Must be called within a membership step.</summary>
-    private async Task DropAheadAsync()
+    private async Task DisposePreloadedStateAsync()
     {
-        if (_ahead is { } ahead)
+        if (_preloadedState is { } preloaded)
         {
-            _ahead = null;
-            await ahead.DisposeAsync();
+            _preloadedState = null;
+            await preloaded.DisposeAsync();
         }
     }
 
-    private async Task TakeUpAsync(NodeIdentity identity)
+    private async Task ResumeAsync(NodeIdentity identity)
     {
         _identity = identity;
         if (HasState)
@@ -330,65 +330,65 @@ public sealed class NodeHost : IAsyncDisposable
         }
         else
         {
-            ComeBack("The log or state is missing, but the certificate exists. Rejoining the cluster.");
+            StartRejoin("The log or state is missing, but the certificate exists. Rejoining the cluster.");
         }
     }
 
-    internal void ComeBack(string why, long diskMs = 0)
+    internal void StartRejoin(string reason, long diskMs = 0)
     {
-        (Standing, Problem) = (NodeStanding.Joining, why);
-        Logger.LogWarning("{Reason}", why);
-        _rejoining.Begin(stop => RejoinAsync(diskMs, stop));
+        (Phase, Error) = (NodePhase.Joining, reason);
+        Logger.LogWarning("{Reason}", reason);
+        _rejoin.Start(stop => RejoinAsync(diskMs, stop));
     }
 
     /// <summary>
     /// Returns true if a failed step left the node in between: it stopped the session, added or removed the identity, or
     /// cancelled a rejoin.
     /// </summary>
-    private bool IsHalfWay(bool ran, bool belonged) =>
-        _session is null && (ran || belonged != IdentityFolder.Exists || (Standing == NodeStanding.Joining && !_rejoining.IsRunning));
+    private bool IsIncomplete(bool hadSession, bool hadIdentity) =>
+        _session is null && (hadSession || hadIdentity != IdentityFolder.Exists || (Phase == NodePhase.Joining && !_rejoin.IsRunning));
 
     /// <summary>
     /// Resumes after a step failed with the session stopped, so that the node does not falsely appear to be running. If resuming
     /// fails too, the process exits.
     /// </summary>
-    private async Task TakeUpAgainAsync(Exception failure)
+    private async Task ResumeAfterFailureAsync(Exception failure)
     {
         Logger.LogWarning("A change of this node's membership failed: {Reason}", failure.Message);
         try
         {
             if (IdentityFolder.Exists)
             {
-                await TakeUpAsync(IdentityFolder.Load());
+                await ResumeAsync(IdentityFolder.Load());
             }
             else
             {
-                BecomeNew();
+                ResetToNew();
             }
         }
-        catch (Exception worse)
+        catch (Exception resumeFailure)
         {
-            _fatal.TrySetResult(worse);
+            _fatal.TrySetResult(resumeFailure);
         }
     }
 
-    private async Task RejoinAsync(long diskMs, CancellationToken given)
+    private async Task RejoinAsync(long diskMs, CancellationToken cancel)
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, given);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, cancel);
         try
         {
             await RejoinFlow.RunAsync(this, diskMs, stop.Token);
-            using var turn = await _turns.TakeAsync();
+            using var lockScope = await _lock.AcquireAsync();
             await StartSessionAsync();
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
             Logger.LogInformation("Stopped while rejoining");
         }
-        catch (SessionException problem)
+        catch (SessionException error)
         {
-            (Standing, Problem) = (NodeStanding.Stopped, problem.Message);
-            Logger.LogError("This node cannot rejoin: {Problem}", problem.Message);
+            (Phase, Error) = (NodePhase.Stopped, error.Message);
+            Logger.LogError("This node cannot rejoin: {Problem}", error.Message);
         }
         catch (Exception failure)
         {

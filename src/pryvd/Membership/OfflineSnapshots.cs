@@ -21,26 +21,26 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
     /// <summary>A new ext4 file system contains this folder.</summary>
     private const string LostAndFound = "lost+found";
 
-    public Task<SnapshotFacts> Inspect(string file, CancellationToken stop) => Task.FromResult(Guard(() =>
+    public Task<SnapshotSummary> Inspect(string file, CancellationToken stop) => Task.FromResult(WrapErrors(() =>
     {
         var info = StateStore.VerifySnapshot(file);
-        using var scratch = new Scratch(Path.GetTempPath());
+        using var scratch = new ScratchFolder(Path.GetTempPath());
         var state = Open(scratch.Path, file, out var store).State;
         store.Dispose();
-        return new SnapshotFacts(
+        return new SnapshotSummary(
             (int)info.SchemaVersion, info.ClusterName, info.ClusterId, info.Epoch.Value, info.Position.Term.Value, info.Position.Index.Value,
             info.ClusterVersion, info.Digest, info.Bytes, state.Nodes.Count, state.Vars.Count);
     }));
 
-    public Task<RestoredState> Restore(RestoreRequest request, CancellationToken stop) => Task.FromResult(Guard(() =>
+    public Task<RestoredState> Restore(RestoreRequest request, CancellationToken stop) => Task.FromResult(WrapErrors(() =>
     {
-        var folder = DataFolder.Of(request.DataDir, request.IdentityDir);
+        var folder = DataFolder.Create(request.DataDir, request.IdentityDir);
         RequireEmpty(folder);
 
         // Reject a file that is not a snapshot before copying gigabytes of it.
         StateStore.InspectSnapshot(request.File);
         DurableFile.CreateFolder(request.DataDir);
-        using var scratch = new Scratch(request.DataDir);
+        using var scratch = new ScratchFolder(request.DataDir);
         var (restored, identity) = Build(request, scratch.Path);
         using (identity)
         {
@@ -56,18 +56,18 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
 
     private (RestoredState State, RestoredIdentity Identity) Build(RestoreRequest request, string target)
     {
-        var folder = DataFolder.Of(target, null);
+        var folder = DataFolder.Create(target, null);
         var view = Open(target, request.File, out var store);
         using (store)
         {
             var cluster = view.State.Cluster ?? throw new OfflineSnapshotException($"{request.File} contains no cluster; there is nothing to restore.");
             var node = FindNode(view.State, request.Node ?? Environment.MachineName);
-            var address = request.Address is { } given
-                ? (HostAndPort.Parse(given, DaemonOptions.DefaultPeerPort) ?? throw new OfflineSnapshotException($"'{given}' is not a valid address; expected HOST:PORT.")).ToString()
+            var address = request.Address is { } requested
+                ? (HostAndPort.Parse(requested, DaemonOptions.DefaultPeerPort) ?? throw new OfflineSnapshotException($"'{requested}' is not a valid address; expected HOST:PORT.")).ToString()
                 : node.Address;
             var identity = RestoredIdentity.Open(request.RecoveryKey, cluster, node, clock);
-            var epoch = MakeLog(folder, store, cluster, node, address);
-            var lost = view.State.Nodes.Living.Where(n => n.Id != node.Id).Select(n => n.Name).Order(StringComparer.Ordinal).ToList();
+            var epoch = CreateLog(folder, store, cluster, node, address);
+            var lost = view.State.Nodes.Active.Where(n => n.Id != node.Id).Select(n => n.Name).Order(StringComparer.Ordinal).ToList();
             return (new RestoredState(cluster.Name, node.Name, epoch.Value, store.Applied.Value, lost), identity);
         }
     }
@@ -75,21 +75,21 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
     /// <summary>
     /// Creates a log that starts at the snapshot and continues in the next epoch with this node as the only member.
     /// </summary>
-    private static Epoch MakeLog(DataFolder folder, StateStore store, ClusterInfo cluster, Node node, string address)
+    private static Epoch CreateLog(DataFolder folder, StateStore store, ClusterInfo cluster, Node node, string address)
     {
         var position = store.Position;
-        var past = new LogIdentity(Guid.ParseExact(cluster.Id, "N"), MemberIds.New(), cluster.Epoch);
+        var previous = new LogIdentity(Guid.ParseExact(cluster.Id, "N"), MemberIds.New(), cluster.Epoch);
         var start = new LogBase(position, store.Configuration);
         using var log = DurableLog.Create(
-            new LibcDisk(folder.LogPath), past, start, new HardState(position.Term, MemberId.None, position.Index), LogOptions.Default);
-        var now = past with { Member = MemberIds.New(), Epoch = cluster.Epoch.Next() };
-        var self = new Member(now.Member, node.Id.Value, address, MemberRole.Voter);
-        log.Rebase(now, new HardState(position.Term.Next(), MemberId.None, position.Index), ConfigurationCodec.Encode(new Configuration([self], [])));
-        return now.Epoch;
+            new LibcDisk(folder.LogPath), previous, start, new HardState(position.Term, MemberId.None, position.Index), LogOptions.Default);
+        var next = previous with { Member = MemberIds.New(), Epoch = cluster.Epoch.Next() };
+        var self = new Member(next.Member, node.Id.Value, address, MemberRole.Voter);
+        log.Rebase(next, new HardState(position.Term.Next(), MemberId.None, position.Index), ConfigurationCodec.Encode(new Configuration([self], [])));
+        return next.Epoch;
     }
 
-    private static Node FindNode(ClusterState state, string name) => state.Nodes.FindLiving(name) ?? throw new OfflineSnapshotException(
-        $"The snapshot has no node {name}. Use --name to choose the node that this machine becomes: {string.Join(", ", state.Nodes.Living.Select(n => n.Name))}.");
+    private static Node FindNode(ClusterState state, string name) => state.Nodes.FindActive(name) ?? throw new OfflineSnapshotException(
+        $"The snapshot has no node {name}. Use --name to choose the node that this machine becomes: {string.Join(", ", state.Nodes.Active.Select(n => n.Name))}.");
 
     private static ReadView Open(string folder, string file, out StateStore store)
     {
@@ -113,7 +113,7 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
         }
     }
 
-    private static T Guard<T>(Func<T> action)
+    private static T WrapErrors<T>(Func<T> action)
     {
         try
         {

@@ -22,25 +22,25 @@ namespace Pryvd.Membership;
 internal static class RecoverFlow
 {
     /// <summary>A leader that was in contact more recently than this may still be alive.</summary>
-    private static readonly TimeSpan LeastSilence = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan HelloPatience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MinLeaderSilence = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LeaderlessTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan HelloTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
     /// Returns true if no leader has been in contact for a while. Waits briefly, in case the leader was lost only just now.
     /// </summary>
     public static async Task<bool> IsLeaderlessAsync(MemberSession session, CancellationToken cancel)
     {
-        var giveUp = Deadline.In(Patience);
-        while (session.Leads || session.LeaderSilence < LeastSilence)
+        var deadline = Deadline.In(LeaderlessTimeout);
+        while (session.Leads || session.LeaderSilence < MinLeaderSilence)
         {
-            if (giveUp.IsOver)
+            if (deadline.IsExpired)
             {
                 return false;
             }
 
-            await Task.Delay(Pause, cancel);
+            await Task.Delay(PollInterval, cancel);
         }
 
         return true;
@@ -51,12 +51,12 @@ internal static class RecoverFlow
     public static async Task RequireAloneAsync(MemberSession session, CancellationToken cancel)
     {
         var others = session.Configuration.All.Where(m => m.Node != session.NodeId);
-        var answers = await Task.WhenAll(others.Select(m => AskAsync(session, m, cancel)));
+        var answers = await Task.WhenAll(others.Select(m => ProbeAsync(session, m, cancel)));
         foreach (var answer in answers.OfType<HelloReply>())
         {
             if (answer.Epoch > session.LogIdentity.Epoch.Value)
             {
-                throw Errors.Conflict($"Node {answer.Node} is already in epoch {answer.Epoch}: the cluster was recovered there. Let this node rejoin: {session.Parts.HowToRejoin}");
+                throw Errors.Conflict($"Node {answer.Node} is already in epoch {answer.Epoch}: the cluster was recovered there. Let this node rejoin: {session.Context.HowToRejoin}");
             }
 
             if (answer.LeaderAddress.Length > 0)
@@ -68,17 +68,17 @@ internal static class RecoverFlow
 
     /// <summary>Returns the member's reply, or null if it is unreachable.</summary>
     /// <exception cref="RpcException">The peer says that this node is no longer in the cluster.</exception>
-    private static async Task<HelloReply?> AskAsync(MemberSession session, Member member, CancellationToken cancel)
+    private static async Task<HelloReply?> ProbeAsync(MemberSession session, Member member, CancellationToken cancel)
     {
         try
         {
             return await session.Channels.Client(member.Node, member.Address)
-                .HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + HelloPatience, cancellationToken: cancel)
+                .HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + HelloTimeout, cancellationToken: cancel)
                 .ResponseAsync;
         }
-        catch (RpcException refusal) when (refusal.StatusCode == StatusCode.PermissionDenied)
+        catch (RpcException rejection) when (rejection.StatusCode == StatusCode.PermissionDenied)
         {
-            throw Errors.Conflict($"The cluster is running without this node, and a recovery here would create a second cluster. The node at {member.Address} says: {refusal.Status.Detail}");
+            throw Errors.Conflict($"The cluster is running without this node, and a recovery here would create a second cluster. The node at {member.Address} says: {rejection.Status.Detail}");
         }
         catch (RpcException)
         {
@@ -93,7 +93,7 @@ internal static class RecoverFlow
     /// <exception cref="RpcException">The node has no keys, and the recovery key is missing or wrong.</exception>
     public static void RequireKeys(NodeHost host, MemberSession session, string recoveryText, bool keep)
     {
-        if (host.IdentityFolder.Custody.Exists)
+        if (host.IdentityFolder.KeyStore.Exists)
         {
             return;
         }
@@ -109,10 +109,10 @@ internal static class RecoverFlow
         try
         {
             using var recovery = RecoveryKey.Read(recoveryText);
-            using var custody = CustodyKeys.Unwrap(recovery, cluster.WrappedKeys.Span, cluster.Id);
+            using var clusterKeys = ClusterKeys.Unwrap(recovery, cluster.WrappedKeys.Span, cluster.Id);
             if (keep)
             {
-                host.IdentityFolder.Custody.Store(custody, session.Identity.Authority.RawData);
+                host.IdentityFolder.KeyStore.Store(clusterKeys, session.Identity.Authority.RawData);
             }
         }
         catch (Exception failure) when (failure is IdentityException or SealException)

@@ -17,13 +17,13 @@ namespace Pryvd.Membership;
 /// </summary>
 internal static class RejoinFlow
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// After this long without an answer, the operator is told what to do. This node may have been the only one able to lead.
     /// </summary>
-    private static readonly TimeSpan Calm = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan WarnAfter = TimeSpan.FromMinutes(1);
 
     /// <summary>Returns when the node has been readmitted and its new data is created.</summary>
     /// <param name="host">This node.</param>
@@ -33,8 +33,8 @@ internal static class RejoinFlow
     public static async Task RunAsync(NodeHost host, long diskMs, CancellationToken stop)
     {
         var identity = host.Identity!;
-        var book = new PeerBook(host.Folder.PeersPath, identity.Cluster.NodeId);
-        var peers = book.Read();
+        var peerStore = new PeerAddressFile(host.Folder.PeersPath, identity.Cluster.NodeId);
+        var peers = peerStore.Read();
         if (peers.Count == 0)
         {
             throw new SessionException(
@@ -49,8 +49,8 @@ internal static class RejoinFlow
             NewMember = MemberIds.New().ToString(),
             DiskMs = diskMs,
         };
-        var reply = await UntilAnsweredAsync(host, channels, peers, request, stop);
-        Leftovers.MoveAside(host.Folder, "before-rejoin", host.Clock.GetUtcNow());
+        var reply = await RequestWithRetryAsync(host, channels, peers, request, stop);
+        PreviousMembershipData.MoveAside(host.Folder, "before-rejoin", host.Clock.GetUtcNow());
         if (reply.Member.Length == 0)
         {
             // An observer gets no new member id that would reset its start count. With a lower count than the cluster has
@@ -58,7 +58,7 @@ internal static class RejoinFlow
             StartCount.Write(host.Folder, reply.Starts, reply.Hours);
         }
 
-        book.Remember(reply.Peers);
+        peerStore.Remember(reply.Peers);
         await CreateAsync(host, reply, stop);
         host.Logger.LogInformation("The cluster has readmitted this node as {Member}", reply.Member.Length > 0 ? $"member {reply.Member}" : "an observer");
     }
@@ -70,7 +70,7 @@ internal static class RejoinFlow
         {
             try
             {
-                NewData.Create(host.Folder, reply.ClusterId, reply.Member, new Epoch(reply.Epoch));
+                InitialNodeData.Create(host.Folder, reply.ClusterId, reply.Member, new Epoch(reply.Epoch));
                 return;
             }
             catch (DiskException failure) when (failure is NoRoomException or { IsFull: true })
@@ -78,43 +78,43 @@ internal static class RejoinFlow
                 host.Logger.LogWarning("This node will rejoin as soon as its disk has free space: {Reason}", failure.Message);
             }
 
-            await Task.Delay(Pause, stop);
+            await Task.Delay(RetryDelay, stop);
         }
     }
 
-    private static async Task<RejoinReply> UntilAnsweredAsync(
+    private static async Task<RejoinReply> RequestWithRetryAsync(
         NodeHost host, PeerChannels channels, IReadOnlyList<Member> peers, RejoinRequest request, CancellationToken stop)
     {
-        var (since, isTold) = (host.Clock.GetTimestamp(), false);
+        var (since, hasWarned) = (host.Clock.GetTimestamp(), false);
         while (true)
         {
-            if (!isTold && host.Clock.GetElapsedTime(since) >= Calm)
+            if (!hasWarned && host.Clock.GetElapsedTime(since) >= WarnAfter)
             {
-                isTold = true;
-                host.Explain($"{host.Problem} No leader has answered for a minute, and only a leader can readmit this node. Start any other nodes that are down. If none are down, or most voters are permanently lost, run 'pryvd raft recover' on the most up-to-date other node. The cluster continues with that node's data, and this node rejoins automatically.");
-                host.Logger.LogWarning("{Problem}", host.Problem);
+                hasWarned = true;
+                host.SetError($"{host.Error} No leader has answered for a minute, and only a leader can readmit this node. Start any other nodes that are down. If none are down, or most voters are permanently lost, run 'pryvd raft recover' on the most up-to-date other node. The cluster continues with that node's data, and this node rejoins automatically.");
+                host.Logger.LogWarning("{Problem}", host.Error);
             }
 
             foreach (var peer in peers)
             {
                 try
                 {
-                    await host.Own.LookAsync([peer.Address]);
+                    await host.OwnAddress.RefreshAsync([peer.Address]);
                     request.Address = host.Address;
                     return await channels.Client(peer.Node, peer.Address)
-                        .RejoinAsync(request, deadline: DateTime.UtcNow + Patience, cancellationToken: stop).ResponseAsync;
+                        .RejoinAsync(request, deadline: DateTime.UtcNow + RequestTimeout, cancellationToken: stop).ResponseAsync;
                 }
-                catch (RpcException refusal) when (refusal.StatusCode is StatusCode.PermissionDenied or StatusCode.NotFound)
+                catch (RpcException rejection) when (rejection.StatusCode is StatusCode.PermissionDenied or StatusCode.NotFound)
                 {
-                    throw new SessionException($"the cluster refused to readmit this node: {refusal.Status.Detail}");
+                    throw new SessionException($"the cluster refused to readmit this node: {rejection.Status.Detail}");
                 }
                 catch (RpcException failure)
                 {
-                    host.Logger.LogWarning("{Peer} has not readmitted this node yet: {Reason}", peer.Address, LostCall.Reason(failure));
+                    host.Logger.LogWarning("{Peer} has not readmitted this node yet: {Reason}", peer.Address, ConnectionFailure.Reason(failure));
                 }
             }
 
-            await Task.Delay(Pause, stop);
+            await Task.Delay(RetryDelay, stop);
         }
     }
 }

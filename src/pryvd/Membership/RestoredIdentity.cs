@@ -10,13 +10,13 @@ namespace Pryvd.Membership;
 /// </summary>
 internal sealed class RestoredIdentity : IDisposable
 {
-    private readonly CustodyKeys _custody;
+    private readonly ClusterKeys _clusterKeys;
     private readonly ClusterInfo _cluster;
     private readonly Node _node;
     private readonly TimeProvider _clock;
 
-    private RestoredIdentity(CustodyKeys custody, ClusterInfo cluster, Node node, TimeProvider clock) =>
-        (_custody, _cluster, _node, _clock) = (custody, cluster, node, clock);
+    private RestoredIdentity(ClusterKeys clusterKeys, ClusterInfo cluster, Node node, TimeProvider clock) =>
+        (_clusterKeys, _cluster, _node, _clock) = (clusterKeys, cluster, node, clock);
 
     /// <summary>Decrypts the cluster's keys with the recovery key.</summary>
     /// <exception cref="IdentityException">The text is not a recovery key.</exception>
@@ -24,20 +24,20 @@ internal sealed class RestoredIdentity : IDisposable
     public static RestoredIdentity Open(string recoveryText, ClusterInfo cluster, Node node, TimeProvider clock)
     {
         using var recovery = RecoveryKey.Read(recoveryText);
-        return new RestoredIdentity(CustodyKeys.Unwrap(recovery, cluster.WrappedKeys.Span, cluster.Id), cluster, node, clock);
+        return new RestoredIdentity(ClusterKeys.Unwrap(recovery, cluster.WrappedKeys.Span, cluster.Id), cluster, node, clock);
     }
 
     public void Write(DataFolder folder)
     {
         var authorityDer = _cluster.AuthorityCertificate.ToByteArray();
-        using var authority = ClusterAuthority.Load(authorityDer, _custody.AuthorityKey);
+        using var authority = ClusterAuthority.Load(authorityDer, _clusterKeys.AuthorityKey);
         var identity = new IdentityFolder(folder.IdentityPath);
         using var key = identity.NextKey();
         var issued = authority.Issue(
-            NodeRequest.Create(key), new CertifiedName(_cluster.Id, _node.Id.Value), ClusterAuthority.DefaultValidity, _clock.GetUtcNow());
-        identity.Custody.Store(_custody, authorityDer);
+            NodeCertificateRequest.Create(key), new CertifiedName(_cluster.Id, _node.Id.Value), ClusterAuthority.DefaultValidity, _clock.GetUtcNow());
+        identity.KeyStore.Store(_clusterKeys, authorityDer);
         identity.Install(new ClusterFile(_cluster.Id, _cluster.Name, _node.Id.Value, _node.Name), issued.Der, authorityDer);
     }
 
-    public void Dispose() => _custody.Dispose();
+    public void Dispose() => _clusterKeys.Dispose();
 }

@@ -14,24 +14,24 @@ internal static class SealedWrites
     /// <summary>Returns a copy of the write whose value is encrypted and bound to its scope and key.</summary>
     public static VarWrite Seal(NodeHost host, VarWrite plain)
     {
-        using var custody = Custody.Require(host);
-        using var sealing = new ClusterSealing(custody.SealingKey);
+        using var clusterKeys = ClusterKeyLoader.Require(host);
+        using var sealing = new ClusterSealer(clusterKeys.SealingKey);
         var write = plain.Clone();
         (write.Json, write.Sealed) = (ByteString.Empty, ByteString.CopyFrom(sealing.Seal(plain.Json.Span, SealContext.Variable(plain.Scope, plain.Key))));
         return write;
     }
 
     /// <summary>Seals the write if the variable is already a secret, regardless of what the request says.</summary>
-    public static VarWrite Keep(NodeHost host, ReadView view, VarWrite write) =>
+    public static VarWrite SealIfSecret(NodeHost host, ReadView view, VarWrite write) =>
         write.Sealed.IsEmpty && VarScope.TryParse(write.Scope, out var scope) && view.IsSecret(new VarName(scope, write.Key)) ? Seal(host, write) : write;
 
     /// <summary>Seals every write in the list whose variable is already a secret.</summary>
-    public static void Keep(NodeHost host, IList<VarWrite> writes)
+    public static void SealIfSecret(NodeHost host, IList<VarWrite> writes)
     {
         var view = host.RequireStore().Read();
         for (var i = 0; i < writes.Count; i++)
         {
-            writes[i] = Keep(host, view, writes[i]);
+            writes[i] = SealIfSecret(host, view, writes[i]);
         }
     }
 }

@@ -11,25 +11,25 @@ internal sealed class NodeMetrics(NodeHost host, InstanceCounts counts, StatsdSe
     /// <summary>
     /// Labels added to every metric, so that a metrics store can distinguish nodes whether it scrapes or receives pushes.
     /// </summary>
-    public IReadOnlyList<(string Name, string Value)> Common =>
+    public IReadOnlyList<(string Name, string Value)> CommonLabels =>
         [("node", host.Identity?.Cluster.NodeName ?? host.Options.Name), ("datacenter", host.Options.Datacenter)];
 
-    public IReadOnlyList<Figure> Read()
+    public IReadOnlyList<MetricFamily> Read()
     {
         try
         {
-            return Read(new Source(host, host.Session, counts, statsd));
+            return Read(new MetricSource(host, host.Session, counts, statsd));
         }
         catch (StoreException)
         {
             // The state store is closing or has failed. The metrics that do not depend on it are still valid.
-            return Read(new Source(host, null, counts, statsd));
+            return Read(new MetricSource(host, null, counts, statsd));
         }
     }
 
-    private static IReadOnlyList<Figure> Read(Source source) =>
+    private static IReadOnlyList<MetricFamily> Read(MetricSource source) =>
     [
-        .. Definitions.OfNode.Concat(source.Session is null ? [] : Definitions.OfCluster).Select(definition => definition.At(source)).Where(figure => figure.Samples.Count > 0),
+        .. MetricDefinitions.NodeLevel.Concat(source.Session is null ? [] : MetricDefinitions.ClusterLevel).Select(definition => definition.Collect(source)).Where(metric => metric.Samples.Count > 0),
         .. source.Statsd.Read(),
     ];
 }

@@ -10,11 +10,11 @@ internal static class Otlp
     private const int Cumulative = 2;
 
     /// <summary>Builds the body of an export request.</summary>
-    /// <param name="figures">The metrics, with unique names.</param>
+    /// <param name="metrics">The metrics, with unique names.</param>
     /// <param name="common">Attributes added to every sample.</param>
     /// <param name="since">Start time of the counters.</param>
     /// <param name="now">Timestamp of the samples.</param>
-    public static HttpContent Of(IEnumerable<Figure> figures, IReadOnlyList<(string Name, string Value)> common, DateTimeOffset since, DateTimeOffset now)
+    public static HttpContent Serialize(IEnumerable<MetricFamily> metrics, IReadOnlyList<(string Name, string Value)> common, DateTimeOffset since, DateTimeOffset now)
     {
         var request = new JsonObject
         {
@@ -24,25 +24,25 @@ internal static class Otlp
                 ["scopeMetrics"] = new JsonArray(new JsonObject
                 {
                     ["scope"] = new JsonObject { ["name"] = "pryvd" },
-                    ["metrics"] = new JsonArray([.. figures.Select(figure => Metric(figure, common, Nanoseconds(since), Nanoseconds(now)))]),
+                    ["metrics"] = new JsonArray([.. metrics.Select(family => ToJson(family, common, Nanoseconds(since), Nanoseconds(now)))]),
                 }),
             }),
         };
         return new ByteArrayContent(Encoding.UTF8.GetBytes(request.ToJsonString())) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };
     }
 
-    private static JsonNode Metric(Figure figure, IReadOnlyList<(string Name, string Value)> common, string since, string now)
+    private static JsonNode ToJson(MetricFamily family, IReadOnlyList<(string Name, string Value)> common, string since, string now)
     {
         // JSON cannot represent infinity or NaN.
-        var points = new JsonArray([.. figure.Samples.Where(sample => double.IsFinite(sample.Value)).Select(sample => (JsonNode)new JsonObject
+        var points = new JsonArray([.. family.Samples.Where(sample => double.IsFinite(sample.Value)).Select(sample => (JsonNode)new JsonObject
         {
-            ["attributes"] = Attributes([.. common, .. figure.Labels.Zip(sample.Labels)]),
+            ["attributes"] = Attributes([.. common, .. family.Labels.Zip(sample.Labels)]),
             ["startTimeUnixNano"] = since,
             ["timeUnixNano"] = now,
             ["asDouble"] = sample.Value,
         })]);
-        var metric = new JsonObject { ["name"] = figure.Name, ["description"] = figure.Help };
-        metric[figure.Kind == FigureKind.Gauge ? "gauge" : "sum"] = figure.Kind == FigureKind.Gauge
+        var metric = new JsonObject { ["name"] = family.Name, ["description"] = family.Help };
+        metric[family.Kind == MetricKind.Gauge ? "gauge" : "sum"] = family.Kind == MetricKind.Gauge
             ? new JsonObject { ["dataPoints"] = points }
             : new JsonObject { ["aggregationTemporality"] = Cumulative, ["isMonotonic"] = true, ["dataPoints"] = points };
         return metric;

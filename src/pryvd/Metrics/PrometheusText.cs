@@ -9,20 +9,20 @@ internal static class PrometheusText
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
     /// <summary>Returns the body of a scrape response.</summary>
-    /// <param name="figures">The metrics, with unique names.</param>
+    /// <param name="metrics">The metrics, with unique names.</param>
     /// <param name="common">Labels added to every sample.</param>
-    public static string Of(IEnumerable<Figure> figures, IReadOnlyList<(string Name, string Value)> common)
+    public static string Format(IEnumerable<MetricFamily> metrics, IReadOnlyList<(string Name, string Value)> common)
     {
         var text = new StringBuilder();
-        var always = string.Join(',', common.Select(label => Label(label.Name, label.Value)));
-        foreach (var figure in figures)
+        var commonLabels = string.Join(',', common.Select(label => Label(label.Name, label.Value)));
+        foreach (var metric in metrics)
         {
-            text.Append("# HELP ").Append(figure.Name).Append(' ').Append(Escape(figure.Help)).Append('\n');
-            text.Append("# TYPE ").Append(figure.Name).Append(figure.Kind == FigureKind.Counter ? " counter\n" : " gauge\n");
-            foreach (var sample in figure.Samples)
+            text.Append("# HELP ").Append(metric.Name).Append(' ').Append(Escape(metric.Help)).Append('\n');
+            text.Append("# TYPE ").Append(metric.Name).Append(metric.Kind == MetricKind.Counter ? " counter\n" : " gauge\n");
+            foreach (var sample in metric.Samples)
             {
-                text.Append(figure.Name).Append('{').Append(always);
-                foreach (var (name, value) in figure.Labels.Zip(sample.Labels))
+                text.Append(metric.Name).Append('{').Append(commonLabels);
+                foreach (var (name, value) in metric.Labels.Zip(sample.Labels))
                 {
                     text.Append(',').Append(Label(name, value));
                 }

@@ -37,12 +37,12 @@ public sealed partial record BackupSettings
     /// <summary>
     /// Default retention policy of a new repository. The data of deleted users stays in old backups for this long.
     /// </summary>
-    public const string UsualKeep = "last=10 daily=7 weekly=4 monthly=6";
+    public const string DefaultKeep = "last=10 daily=7 weekly=4 monthly=6";
 
     /// <summary>
     /// Default schedule of a new repository, so that an operator does not discover a year later that no backup was ever taken.
     /// </summary>
-    public const string UsualSchedule = "0 3 * * *";
+    public const string DefaultSchedule = "0 3 * * *";
 
     /// <summary>Repository schemes of restic. Any other text before the colon is a node name.</summary>
     public static readonly IReadOnlyList<string> Schemes = ["local", "sftp", "s3", "rest", "b2", "azure", "gs", "swift", "rclone"];
@@ -51,7 +51,7 @@ public sealed partial record BackupSettings
 
     private static readonly string[] Keys = [ToKey, PasswordKey, ScheduleKey, KeepKey, RateKey];
 
-    private static readonly string[] Ages = ["last", "hourly", "daily", "weekly", "monthly", "yearly"];
+    private static readonly string[] RetentionPeriods = ["last", "hourly", "daily", "weekly", "monthly", "yearly"];
 
     /// <summary>
     /// A folder, NODE:FOLDER, or a restic repository URL without its password. Empty if backups are not configured.
@@ -59,13 +59,13 @@ public sealed partial record BackupSettings
     public required string To { get; init; }
 
     /// <summary>Cluster time at which the repository was set.</summary>
-    public long PlacedMs { get; init; }
+    public long RepositorySetMs { get; init; }
 
     /// <summary>A five-field cron expression in UTC, or empty for no schedule.</summary>
     public required string Schedule { get; init; }
 
     /// <summary>Cluster time at which the schedule was set.</summary>
-    public required long ScheduledMs { get; init; }
+    public required long ScheduleSetMs { get; init; }
 
     /// <summary>The retention policy, such as <c>daily=7 weekly=4</c>, or empty to keep all backups.</summary>
     public required string Keep { get; init; }
@@ -73,12 +73,12 @@ public sealed partial record BackupSettings
     /// <summary>Bandwidth limit for uploads and downloads in bytes per second, or 0 for no limit.</summary>
     public required long Rate { get; init; }
 
-    public static BackupSettings Of(VarTable vars) => new()
+    public static BackupSettings From(VarTable vars) => new()
     {
         To = Text(vars, ToKey),
-        PlacedMs = Find(vars, ToKey)?.TimeMs ?? 0,
+        RepositorySetMs = Find(vars, ToKey)?.TimeMs ?? 0,
         Schedule = Text(vars, ScheduleKey),
-        ScheduledMs = Find(vars, ScheduleKey)?.TimeMs ?? 0,
+        ScheduleSetMs = Find(vars, ScheduleKey)?.TimeMs ?? 0,
         Keep = Text(vars, KeepKey),
         Rate = Quantities.TryBytes(Text(vars, RateKey), out var rate) ? rate : 0,
     };
@@ -88,13 +88,13 @@ public sealed partial record BackupSettings
     public static string? NodeOf(string to) => to.Split(':', 2) is [var node, ['/', ..]] && Names.IsName(node) && !Schemes.Contains(node) ? node : null;
 
     /// <summary>Masks the passwords of all URLs in the text.</summary>
-    public static string Masked(string text) => Password().Replace(text, "***");
+    public static string MaskPasswords(string text) => Password().Replace(text, "***");
 
     /// <summary>
     /// Returns true if the value is a repository URL that contains a password. Such a value was set without <c>backup setup</c>,
     /// which would encrypt the password.
     /// </summary>
-    public static bool HasPassword(string key, string json) => key == ToKey && Masked(json) != json;
+    public static bool HasPassword(string key, string json) => key == ToKey && MaskPasswords(json) != json;
 
     /// <summary>Returns true if the key is a backup setting.</summary>
     public static bool IsKey(string key) => Keys.Contains(key) || (key.StartsWith(EnvironmentPrefix, StringComparison.Ordinal) && IsVariable(key[EnvironmentPrefix.Length..]));
@@ -107,29 +107,29 @@ public sealed partial record BackupSettings
         .Select(item => (item.Name.Key == PasswordKey ? "RESTIC_PASSWORD" : item.Name.Key[EnvironmentPrefix.Length..], item));
 
     /// <summary>Returns an error message, or null if the value is valid.</summary>
-    public static string? Problem(string key, string json)
+    public static string? Validate(string key, string json)
     {
         if (!json.StartsWith('"') || json.Length > MaxCharacters)
         {
             return $"{key} must be a text of at most {MaxCharacters} characters";
         }
 
-        var text = ExtraVar.Bare(json);
+        var text = ExtraVar.Unquote(json);
         return key switch
         {
             ScheduleKey when !IsSchedule(text) => $"{key} must be five fields of cron, in UTC, such as \"0 3 * * *\" for three at night",
-            KeepKey when !IsKeep(text) => $"{key} says how many backups are kept, such as \"daily=7 weekly=4\"; it knows {string.Join(", ", Ages)}",
+            KeepKey when !IsRetention(text) => $"{key} says how many backups are kept, such as \"daily=7 weekly=4\"; it knows {string.Join(", ", RetentionPeriods)}",
             RateKey when !Quantities.TryBytes(text, out var rate) || rate < 1_024 => $"{key} must be the most bytes a second, such as \"20MiB\"",
             _ => text.Any(char.IsControl) || text.Length == 0 ? $"{key} must be a text without control characters" : null,
         };
     }
 
     /// <summary>Parses a retention policy into pairs, such as <c>daily</c> and 7.</summary>
-    public static IEnumerable<(string Age, int Count)> Kept(string keep) =>
-        keep.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(word => word.Split('=')).Select(pair => (pair[0], int.Parse(pair[1], CultureInfo.InvariantCulture)));
+    public static IEnumerable<(string Age, int Count)> ParseRetention(string keep) =>
+        keep.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(rule => rule.Split('=')).Select(pair => (pair[0], int.Parse(pair[1], CultureInfo.InvariantCulture)));
 
-    private static bool IsKeep(string text) => text.Split(' ', StringSplitOptions.RemoveEmptyEntries) is { Length: > 0 } words
-        && words.All(word => word.Split('=') is [var age, var count] && Ages.Contains(age) && int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and < 10_000);
+    private static bool IsRetention(string text) => text.Split(' ', StringSplitOptions.RemoveEmptyEntries) is { Length: > 0 } rules
+        && rules.All(rule => rule.Split('=') is [var age, var count] && RetentionPeriods.Contains(age) && int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and < 10_000);
 
     /// <summary>Checks only the syntax, which all versions agree on. The leader interprets the schedule.</summary>
     private static bool IsSchedule(string text) =>
@@ -139,7 +139,7 @@ public sealed partial record BackupSettings
 
     private static ExtraVar? Find(VarTable vars, string key) => vars.Find(new VarName(VarScope.Cluster, key));
 
-    private static string Text(VarTable vars, string key) => Find(vars, key) is { IsSecret: false } item ? ExtraVar.Bare(item.Json) : "";
+    private static string Text(VarTable vars, string key) => Find(vars, key) is { IsSecret: false } item ? ExtraVar.Unquote(item.Json) : "";
 
     [GeneratedRegex(@"(?<=://[^/\s:@""]*:)[^/\s""]+(?=@)")]
     private static partial Regex Password();

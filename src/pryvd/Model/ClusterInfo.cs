@@ -27,7 +27,7 @@ public sealed record ClusterInfo
     /// that length may be valid and nodes may still report at the old interval. It is replicated because a later leader needs it
     /// too.
     /// </summary>
-    public int FormerDeadTimeoutMs { get; init; }
+    public int PreviousDeadTimeoutMs { get; init; }
 
     /// <summary>The value to which the cluster time was last set back, in Unix milliseconds, or 0 if it never was.</summary>
     public long TimeSetBackMs { get; init; }

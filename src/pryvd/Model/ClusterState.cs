@@ -39,7 +39,7 @@ public sealed record ClusterState
         ImmutableSortedDictionary.Create<string, MachineSource>(StringComparer.Ordinal);
 
     /// <summary>What each notification receiver has been sent, by receiver name.</summary>
-    public ImmutableSortedDictionary<string, Told> Told { get; init; } = ImmutableSortedDictionary.Create<string, Told>(StringComparer.Ordinal);
+    public ImmutableSortedDictionary<string, NotificationState> Notifications { get; init; } = ImmutableSortedDictionary.Create<string, NotificationState>(StringComparer.Ordinal);
 
     public ComponentTables Running { get; init; } = ComponentTables.Empty;
 

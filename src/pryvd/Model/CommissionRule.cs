@@ -9,7 +9,7 @@ namespace Pryvd.Model;
 /// <param name="Tags">Tags to assign in addition to those of the source.</param>
 public sealed record CommissionRule(string Name, string Tag, string Group, TagSet Tags)
 {
-    public bool Fits(Machine machine) => (Name.Length == 0 || IsLike(machine.Name, Name)) && (Tag.Length == 0 || HasTag(machine.Tags));
+    public bool Matches(Machine machine) => (Name.Length == 0 || MatchesGlob(machine.Name, Name)) && (Tag.Length == 0 || HasTag(machine.Tags));
 
     private bool HasTag(TagSet tags)
     {
@@ -20,30 +20,30 @@ public sealed record CommissionRule(string Name, string Tag, string Group, TagSe
     /// <summary>
     /// The segments between the stars must occur in order, with the first at the start of the name and the last at its end.
     /// </summary>
-    private static bool IsLike(string name, string pattern)
+    private static bool MatchesGlob(string name, string pattern)
     {
-        var pieces = pattern.Split('*');
-        if (pieces.Length == 1)
+        var segments = pattern.Split('*');
+        if (segments.Length == 1)
         {
             return name == pattern;
         }
 
-        var at = pieces[0].Length;
-        var end = name.Length - pieces[^1].Length;
-        if (at > end || !name.StartsWith(pieces[0], StringComparison.Ordinal) || !name.EndsWith(pieces[^1], StringComparison.Ordinal))
+        var at = segments[0].Length;
+        var end = name.Length - segments[^1].Length;
+        if (at > end || !name.StartsWith(segments[0], StringComparison.Ordinal) || !name.EndsWith(segments[^1], StringComparison.Ordinal))
         {
             return false;
         }
 
-        foreach (var piece in pieces[1..^1])
+        foreach (var segment in segments[1..^1])
         {
-            var found = name.IndexOf(piece, at, end - at, StringComparison.Ordinal);
+            var found = name.IndexOf(segment, at, end - at, StringComparison.Ordinal);
             if (found < 0)
             {
                 return false;
             }
 
-            at = found + piece.Length;
+            at = found + segment.Length;
         }
 
         return true;

@@ -15,7 +15,7 @@ public static class DiskCopies
     /// <param name="member">The member that owns the log. A new member has no older copies.</param>
     /// <param name="starts">Number of the latest start.</param>
     /// <param name="hours">Hours of uptime since the member was created.</param>
-    public static TagSet Started(MemberId member, long starts, long hours) =>
+    public static TagSet StartCountTag(MemberId member, long starts, long hours) =>
         TagSet.From([KeyValuePair.Create(StartsKey, string.Create(CultureInfo.InvariantCulture, $"{member}:{starts}:{hours}"))]);
 
     /// <summary>Returns the start count reported for this member, or 0.</summary>
@@ -24,26 +24,26 @@ public static class DiskCopies
     /// <summary>Returns the hours of uptime reported for this member, or 0.</summary>
     public static long HoursOf(Node node, MemberId member) => Number(node, member, 2);
 
-    private static long Number(Node node, MemberId member, int part) =>
-        node.ReportedTags.Items.GetValueOrDefault(StartsKey)?.Split(':') is { Length: 3 } parts && parts[0] == member.ToString()
-        && long.TryParse(parts[part], NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : 0;
+    private static long Number(Node node, MemberId member, int index) =>
+        node.ReportedTags.Items.GetValueOrDefault(StartsKey)?.Split(':') is { Length: 3 } fields && fields[0] == member.ToString()
+        && long.TryParse(fields[index], NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : 0;
 
     /// <summary>
     /// Returns true if only the counters changed. They are reported every hour, which is of no interest to operators.
     /// </summary>
-    public static bool IsOnlyCounted(TagSet before, TagSet now) => before.Has(StartsKey) && now.Has(StartsKey) && before.Without([StartsKey]).Equals(now.Without([StartsKey]));
+    public static bool DiffersOnlyInCounts(TagSet before, TagSet now) => before.Has(StartsKey) && now.Has(StartsKey) && before.Without([StartsKey]).Equals(now.Without([StartsKey]));
 
     /// <summary>Returns the address at which a clone of the node's machine is running, or null.</summary>
-    public static string? Of(Node node) => node.Warnings.FirstOrDefault(warning => warning.Kind == NodeWarningKind.Cloned)?.Subject;
+    public static string? CloneAddressOf(Node node) => node.Warnings.FirstOrDefault(warning => warning.Kind == NodeWarningKind.Cloned)?.Subject;
 
     /// <summary>
     /// Returns advice for the case that the original machine never returns, or null if the node has no clone. The clone has the
     /// same certificate, so the node must not be removed.
     /// </summary>
-    public static string? Advice(Node node) => Of(node) is { } place
-        ? $"If that machine is permanently down, run 'systemctl restart pryvd' on its copy at {place} to let the copy take over. The data of instances will be as old as the copy."
+    public static string? Advice(Node node) => CloneAddressOf(node) is { } address
+        ? $"If that machine is permanently down, run 'systemctl restart pryvd' on its copy at {address} to let the copy take over. The data of instances will be as old as the copy."
         : null;
 
     /// <summary>Removes the internal tags, leaving those shown to operators.</summary>
-    public static TagSet Without(TagSet tags) => tags.Without([StartsKey]);
+    public static TagSet StripInternalTags(TagSet tags) => tags.Without([StartsKey]);
 }

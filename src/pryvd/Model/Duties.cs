@@ -10,30 +10,30 @@ public static class Duties
     private const string Yes = "yes";
     private const string No = "no";
 
-    private const string LogsKeptKey = "logs.kept";
+    private const string RetainedLogsKey = "logs.kept";
 
     private static readonly string[] Keys = [.. Enum.GetNames<Duty>().Select(name => Prefix + name.ToLowerInvariant())];
 
     /// <summary>The tag of a node that no longer collects logs but still stores collected lines.</summary>
-    public static TagSet LogsKept { get; } = TagSet.From([KeyValuePair.Create(LogsKeptKey, Yes)]);
+    public static TagSet RetainedLogsTag { get; } = TagSet.From([KeyValuePair.Create(RetainedLogsKey, Yes)]);
 
-    public static IReadOnlyList<Duty> Usual { get; } = [Duty.Manager, Duty.Worker];
+    public static IReadOnlyList<Duty> Defaults { get; } = [Duty.Manager, Duty.Worker];
 
-    public static IReadOnlyList<string> Words { get; } = [.. Keys.Select(key => key[Prefix.Length..])];
+    public static IReadOnlyList<string> AllNames { get; } = [.. Keys.Select(key => key[Prefix.Length..])];
 
-    public static string Word(this Duty duty) => Words[(int)duty];
+    public static string Word(this Duty duty) => AllNames[(int)duty];
 
     public static bool Has(this Node node, Duty duty) => Has(node.ReportedTags, node.Tags, duty);
 
-    public static bool KeepsLogs(this Node node) => node.EffectiveTags.Has(LogsKeptKey);
+    public static bool KeepsLogs(this Node node) => node.EffectiveTags.Has(RetainedLogsKey);
 
     /// <summary>Returns true if the tags give a node the duty.</summary>
     /// <param name="reported">Tags that the node reports.</param>
-    /// <param name="given">Tags that the cluster assigned to the node's name. These take precedence.</param>
+    /// <param name="assigned">Tags that the cluster assigned to the node's name. These take precedence.</param>
     /// <param name="duty">The duty to check.</param>
-    public static bool Has(TagSet reported, TagSet given, Duty duty) => Said(given, duty) ?? Said(reported, duty) ?? Usual.Contains(duty);
+    public static bool Has(TagSet reported, TagSet assigned, Duty duty) => ReadTag(assigned, duty) ?? ReadTag(reported, duty) ?? Defaults.Contains(duty);
 
-    public static IEnumerable<Duty> Of(Node node) => Enum.GetValues<Duty>().Where(duty => node.Has(duty));
+    public static IEnumerable<Duty> ForNode(Node node) => Enum.GetValues<Duty>().Where(duty => node.Has(duty));
 
     /// <summary>
     /// Returns the effective value of a duty tag, <c>yes</c> or <c>no</c>, even if the tag is not set. Returns null if the key is
@@ -47,17 +47,17 @@ public static class Duties
 
     /// <summary>Returns the tags that give a node these duties. Default values are omitted.</summary>
     public static IEnumerable<KeyValuePair<string, string>> TagsOf(IReadOnlyCollection<Duty> duties) => Enum.GetValues<Duty>()
-        .Where(duty => duties.Contains(duty) != Usual.Contains(duty))
+        .Where(duty => duties.Contains(duty) != Defaults.Contains(duty))
         .Select(duty => KeyValuePair.Create(Keys[(int)duty], duties.Contains(duty) ? Yes : No));
 
     /// <summary>Returns an error message if a duty tag is invalid, otherwise null.</summary>
-    public static string? Problem(IEnumerable<KeyValuePair<string, string>> tags)
+    public static string? Validate(IEnumerable<KeyValuePair<string, string>> tags)
     {
         foreach (var (key, value) in tags.Where(tag => tag.Key.StartsWith(Prefix, StringComparison.Ordinal)))
         {
             if (!Keys.Contains(key))
             {
-                return $"'{Clip.To(key, Names.MaxName)}' is no duty; there are {string.Join(", ", Keys)}.{Nearest.Hint(key, Keys)}";
+                return $"'{Clip.To(key, Names.MaxName)}' is no duty; there are {string.Join(", ", Keys)}.{SpellingSuggestion.Hint(key, Keys)}";
             }
 
             if (value is not (Yes or No))
@@ -69,7 +69,7 @@ public static class Duties
         return null;
     }
 
-    private static bool? Said(TagSet tags, Duty duty) => tags.Items.GetValueOrDefault(Keys[(int)duty]) switch
+    private static bool? ReadTag(TagSet tags, Duty duty) => tags.Items.GetValueOrDefault(Keys[(int)duty]) switch
     {
         Yes => true,
         No => false,

@@ -6,7 +6,7 @@ namespace Pryvd.Model;
 /// </summary>
 public readonly struct EventSubject : IEquatable<EventSubject>
 {
-    private const string OfVariables = "var/";
+    private const string VariablePrefix = "var/";
 
     private readonly string? _text;
     private readonly VarName _variable;
@@ -26,9 +26,9 @@ public readonly struct EventSubject : IEquatable<EventSubject>
             return _text.StartsWith(prefix, StringComparison.Ordinal);
         }
 
-        var left = prefix.AsSpan();
-        return Passes(OfVariables, ref left) && Passes(_variable.Scope.Prefix, ref left) && Passes(_variable.Scope.Name, ref left)
-            && Passes("/", ref left) && Passes(_variable.Key, ref left) && left.IsEmpty;
+        var remaining = prefix.AsSpan();
+        return ConsumeSegment(VariablePrefix, ref remaining) && ConsumeSegment(_variable.Scope.Prefix, ref remaining) && ConsumeSegment(_variable.Scope.Name, ref remaining)
+            && ConsumeSegment("/", ref remaining) && ConsumeSegment(_variable.Key, ref remaining) && remaining.IsEmpty;
     }
 
     public bool Equals(EventSubject other) => ToString() == other.ToString();
@@ -37,16 +37,16 @@ public readonly struct EventSubject : IEquatable<EventSubject>
 
     public override int GetHashCode() => ToString().GetHashCode(StringComparison.Ordinal);
 
-    public override string ToString() => _text ?? $"{OfVariables}{_variable.Scope}/{_variable.Key}";
+    public override string ToString() => _text ?? $"{VariablePrefix}{_variable.Scope}/{_variable.Key}";
 
     /// <summary>
     /// Compares a segment of the subject with the start of the remaining prefix, and advances past the compared characters.
     /// </summary>
-    private static bool Passes(string piece, ref ReadOnlySpan<char> left)
+    private static bool ConsumeSegment(string segment, ref ReadOnlySpan<char> remaining)
     {
-        var common = Math.Min(piece.Length, left.Length);
-        var isSame = left[..common].SequenceEqual(piece.AsSpan(0, common));
-        left = left[common..];
+        var common = Math.Min(segment.Length, remaining.Length);
+        var isSame = remaining[..common].SequenceEqual(segment.AsSpan(0, common));
+        remaining = remaining[common..];
         return isSame;
     }
 }

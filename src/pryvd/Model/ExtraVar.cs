@@ -16,7 +16,7 @@ public sealed record ExtraVar
     public static readonly Utf8Text MaskText = Utf8Text.From(Mask);
 
     /// <summary>A placeholder ciphertext that does not decrypt to any value.</summary>
-    private static readonly ByteString Nothing = ByteString.CopyFrom(0);
+    private static readonly ByteString UndecryptableValue = ByteString.CopyFrom(0);
 
     public required VarName Name { get; init; }
 
@@ -26,7 +26,7 @@ public sealed record ExtraVar
     public string Json => Value.ToString();
 
     /// <summary>Converts a JSON value for use by programs: strings lose their quotes, and everything else stays JSON.</summary>
-    public static string Bare(string json)
+    public static string Unquote(string json)
     {
         if (!json.StartsWith('"'))
         {
@@ -60,7 +60,7 @@ public sealed record ExtraVar
     public int Size => (Value.CharCount * 2) + Sealed.Length + 256;
 
     /// <summary>The value for output, logs and events: JSON text, a mask for a secret, empty when deleted.</summary>
-    public Utf8Text Shown
+    public Utf8Text DisplayValue
     {
         get
         {
@@ -77,5 +77,5 @@ public sealed record ExtraVar
     /// This version with its value hidden, for the history of a variable that has since become a secret. The old value may still
     /// be in use or hint at the current one.
     /// </summary>
-    public ExtraVar Concealed => Deleted || IsSecret ? this : this with { Value = default, Sealed = Nothing };
+    public ExtraVar Concealed => Deleted || IsSecret ? this : this with { Value = default, Sealed = UndecryptableValue };
 }

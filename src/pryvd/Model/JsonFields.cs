@@ -8,11 +8,11 @@ namespace Pryvd.Model;
 internal static class JsonFields
 {
     /// <summary>Maximum number of arguments of a command, including the executable.</summary>
-    public const int MaxWords = 32;
+    public const int MaxArguments = 32;
 
     private const int MaxText = 1_000;
 
-    public static string? KeysProblem(JsonElement item, string[] known)
+    public static string? ValidateKeys(JsonElement item, string[] known)
     {
         var names = item.EnumerateObject().Select(field => field.Name).ToList();
         if (names.FirstOrDefault(name => !known.Contains(name)) is { } unknown)
@@ -24,8 +24,8 @@ internal static class JsonFields
     }
 
     public static bool IsCommand(JsonElement command) =>
-        command.ValueKind == JsonValueKind.Array && command.GetArrayLength() is > 0 and <= MaxWords
-        && command.EnumerateArray().All(word => word.ValueKind == JsonValueKind.String && word.GetString()!.Length <= MaxText && !word.GetString()!.Contains('\0', StringComparison.Ordinal))
+        command.ValueKind == JsonValueKind.Array && command.GetArrayLength() is > 0 and <= MaxArguments
+        && command.EnumerateArray().All(argument => argument.ValueKind == JsonValueKind.String && argument.GetString()!.Length <= MaxText && !argument.GetString()!.Contains('\0', StringComparison.Ordinal))
         && command[0].GetString()!.StartsWith('/');
 
     public static bool IsUrl(string text) =>

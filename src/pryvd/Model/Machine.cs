@@ -12,13 +12,13 @@ public sealed record Machine(string Name, string Address, TagSet Tags, long Miss
     public bool IsMissing => MissingMs > 0;
 
     /// <summary>Returns an error message, or null if the machine is valid.</summary>
-    public string? Problem()
+    public string? Validate()
     {
         if (!Names.IsName(Name))
         {
             return $"'{Clip.To(Name, Names.MaxName)}' is no name for a machine; it has letters, digits and ._- (at most {Names.MaxName})";
         }
 
-        return Address.Length > MaxAddress || Address.Any(char.IsControl) ? $"the address of machine {Name} is no address" : Tags.Problem();
+        return Address.Length > MaxAddress || Address.Any(char.IsControl) ? $"the address of machine {Name} is no address" : Tags.Validate();
     }
 }

@@ -4,15 +4,15 @@ namespace Pryvd.Model;
 
 /// <summary>The last known contents of one source of machines.</summary>
 /// <param name="Name">The key of the source's setting, without the prefix.</param>
-/// <param name="Problem">Why the last read failed fully or partly, or empty if it succeeded.</param>
+/// <param name="Error">Why the last read failed fully or partly, or empty if it succeeded.</param>
 /// <param name="Machines">The machines by name.</param>
-public sealed record MachineSource(string Name, string Problem, ImmutableSortedDictionary<string, Machine> Machines)
+public sealed record MachineSource(string Name, string Error, ImmutableSortedDictionary<string, Machine> Machines)
 {
     public const int MaxMachines = 5_000;
 
-    public const int MaxProblem = 500;
+    public const int MaxErrorLength = 500;
 
     public static MachineSource Empty(string name) => new(name, "", ImmutableSortedDictionary.Create<string, Machine>(StringComparer.Ordinal));
 
-    public bool SaysAs(MachineSource other) => Problem == other.Problem && Machines.Values.SequenceEqual(other.Machines.Values);
+    public bool HasSameContent(MachineSource other) => Error == other.Error && Machines.Values.SequenceEqual(other.Machines.Values);
 }

@@ -21,11 +21,11 @@ public static class Names
 
     private static class Characters
     {
-        private const string Letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+        private const string Alphanumerics = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
 
-        public static readonly System.Buffers.SearchValues<char> Name = System.Buffers.SearchValues.Create(Letters + "._-");
+        public static readonly System.Buffers.SearchValues<char> Name = System.Buffers.SearchValues.Create(Alphanumerics + "._-");
 
-        public static readonly System.Buffers.SearchValues<char> Key = System.Buffers.SearchValues.Create(Letters + "._-/");
+        public static readonly System.Buffers.SearchValues<char> Key = System.Buffers.SearchValues.Create(Alphanumerics + "._-/");
 
         public static readonly System.Buffers.SearchValues<char> Hex = System.Buffers.SearchValues.Create("0123456789abcdefABCDEF");
     }

@@ -30,7 +30,7 @@ public sealed record Node
     /// <summary>
     /// While the node is unreachable or dead, the state that it had before, which determines its state on return. Otherwise null.
     /// </summary>
-    public NodeState? Before { get; init; }
+    public NodeState? PreviousState { get; init; }
 
     /// <summary>A cordoned node gets no new instances in any state, but keeps those that it has.</summary>
     public bool Cordoned { get; init; }
@@ -63,7 +63,7 @@ public sealed record Node
     public required ByteString SealingKey { get; init; }
 
     /// <summary>The impairment that the node reports, such as a full disk, or null.</summary>
-    public NodeTrouble? Trouble { get; init; }
+    public NodeCondition? Condition { get; init; }
 
     /// <summary>The last time that the node returned with an outdated copy of its disk, or null if it never did.</summary>
     public OldDisk? OldDisk { get; init; }
@@ -72,7 +72,7 @@ public sealed record Node
     /// Whether messages may advise operators to give the node up permanently. If only its disk is full or slow, its data is
     /// intact and would be lost by following that advice.
     /// </summary>
-    public bool MayBeGivenUp => Trouble is null;
+    public bool MayBeAbandoned => Condition is null;
 
     /// <summary>Number of state transitions so far, which is also the number of the newest one.</summary>
     public required long Transitions { get; init; }
@@ -81,26 +81,26 @@ public sealed record Node
     public required LogIndex Changed { get; init; }
 
     /// <summary>True if the node does not report, so that the state of its instances is unknown.</summary>
-    public bool IsSilent => State is NodeState.Unreachable or NodeState.Dead;
+    public bool IsUnresponsive => State is NodeState.Unreachable or NodeState.Dead;
 
     /// <summary>Returns the node in another state. A node that becomes unresponsive remembers its previous state.</summary>
-    public Node To(NodeState state)
+    public Node WithState(NodeState state)
     {
         NodeState? previous = null;
         if (state is NodeState.Unreachable or NodeState.Dead)
         {
-            previous = IsSilent ? Before : State;
+            previous = IsUnresponsive ? PreviousState : State;
         }
 
-        return this with { State = state, Before = previous };
+        return this with { State = state, PreviousState = previous };
     }
 
     /// <summary>
     /// The state that an unresponsive node gets when it reports again. Draining, decommissioning and maintenance continue.
     /// </summary>
-    public NodeState Returning => Before is { } before and (NodeState.Draining or NodeState.Decommissioning or NodeState.Maintenance) ? before : NodeState.Ready;
+    public NodeState StateOnReturn => PreviousState is { } before and (NodeState.Draining or NodeState.Decommissioning or NodeState.Maintenance) ? before : NodeState.Ready;
 
-    public bool IsGone => State == NodeState.Decommissioned;
+    public bool IsRemoved => State == NodeState.Decommissioned;
 
     public TagSet EffectiveTags => ReportedTags.With(Tags);
 }
@@ -113,13 +113,13 @@ public sealed record Node
 public sealed record OldDisk(long Ms, long SinceMs, LogIndex Since)
 {
     /// <summary>Maximum difference between the cluster time on two nodes.</summary>
-    private const long SlackMs = 1_000;
+    private const long ClockToleranceMs = 1_000;
 
     /// <summary>Returns true if a copy of a home taken at the given time is newer than the data on the disk.</summary>
-    public bool IsBefore(long momentMs) => momentMs > Ms + SlackMs;
+    public bool IsBefore(long timeMs) => timeMs > Ms + ClockToleranceMs;
 
     /// <summary>Returns true if the disk may predate a change made at the given time.</summary>
-    public bool MayLack(long momentMs) => momentMs > Ms - SlackMs;
+    public bool MayLack(long timeMs) => timeMs > Ms - ClockToleranceMs;
 }
 
 /// <summary>The intended Raft role of a node. With <see cref="Auto"/>, the leader chooses.</summary>

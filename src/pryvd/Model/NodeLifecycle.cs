@@ -9,7 +9,7 @@ namespace Pryvd.Model;
 /// </summary>
 public static class NodeLifecycle
 {
-    private static readonly Dictionary<NodeState, NodeState[]> Steps = new()
+    private static readonly Dictionary<NodeState, NodeState[]> Transitions = new()
     {
         [Discovered] = [Commissioning, Decommissioned],
         [Commissioning] = [Ready, Unreachable, Decommissioning, Decommissioned],
@@ -22,9 +22,9 @@ public static class NodeLifecycle
         [Decommissioned] = [],
     };
 
-    public static bool Allows(NodeState from, NodeState to) => Array.IndexOf(Steps[from], to) >= 0;
+    public static bool Allows(NodeState from, NodeState to) => Array.IndexOf(Transitions[from], to) >= 0;
 
-    public static IReadOnlyList<NodeState> After(NodeState from) => Steps[from];
+    public static IReadOnlyList<NodeState> NextStates(NodeState from) => Transitions[from];
 }
 
 /// <summary>One state transition of a node, with its actor and cause (M6).</summary>

@@ -16,30 +16,30 @@ public sealed record NodeTable
     /// <summary>Number of active nodes.</summary>
     public int Count => ByName.Count;
 
-    public int GoneCount => ById.Count - ByName.Count;
+    public int RemovedCount => ById.Count - ByName.Count;
 
     /// <summary>The nodes that are not decommissioned, sorted by name.</summary>
-    public IEnumerable<Node> Living => ByName.Values.Select(id => ById[id]);
+    public IEnumerable<Node> Active => ByName.Values.Select(id => ById[id]);
 
     /// <summary>The decommissioned nodes that are still recorded, newest first.</summary>
-    public IEnumerable<Node> Gone =>
-        ById.Values.Where(node => node.IsGone).OrderByDescending(node => node.Changed).ThenBy(node => node.Id.Value, StringComparer.Ordinal);
+    public IEnumerable<Node> Removed =>
+        ById.Values.Where(node => node.IsRemoved).OrderByDescending(node => node.Changed).ThenBy(node => node.Id.Value, StringComparer.Ordinal);
 
     public Node? Find(NodeId id) => ById.GetValueOrDefault(id);
 
     /// <summary>Returns the node that currently has the name, or null.</summary>
-    public Node? FindLiving(string name) => ByName.TryGetValue(name, out var id) ? ById[id] : null;
+    public Node? FindActive(string name) => ByName.TryGetValue(name, out var id) ? ById[id] : null;
 
     /// <summary>Finds a node by name or id. If only decommissioned nodes had the name, returns the newest of them.</summary>
     public Node? Find(string nameOrId) =>
-        FindLiving(nameOrId) ?? Find(new NodeId(nameOrId)) ?? Gone.FirstOrDefault(node => node.Name == nameOrId);
+        FindActive(nameOrId) ?? Find(new NodeId(nameOrId)) ?? Removed.FirstOrDefault(node => node.Name == nameOrId);
 
-    public Node? FindMember(MemberId member) => member.IsNone ? null : Living.FirstOrDefault(node => node.Member == member);
+    public Node? FindMember(MemberId member) => member.IsNone ? null : Active.FirstOrDefault(node => node.Member == member);
 
     public NodeTable Put(Node node) => this with
     {
         ById = ById.SetItem(node.Id, node),
-        ByName = node.IsGone ? RemoveName(node) : ByName.SetItem(node.Name, node.Id),
+        ByName = node.IsRemoved ? RemoveName(node) : ByName.SetItem(node.Name, node.Id),
     };
 
     public NodeTable Remove(Node node) => this with { ById = ById.Remove(node.Id), ByName = RemoveName(node) };

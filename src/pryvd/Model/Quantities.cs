@@ -31,7 +31,7 @@ internal static class Quantities
     public static bool TryBytes(string text, out long bytes) => TryParse(text, Sizes, out bytes);
 
     /// <summary>Formats a rounded size for display, such as <c>3.4 GiB</c>.</summary>
-    public static string Show(long bytes)
+    public static string FormatApproximateSize(long bytes)
     {
         var (unit, factor) = Array.Find(Sizes, size => bytes >= size.Factor) is { Unit: not null } fitting ? fitting : ("B", 1);
         return string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)factor:0.#} {unit}");
@@ -53,9 +53,9 @@ internal static class Quantities
         }
 
         var point = text.IndexOf('.');
-        var (whole, fraction) = point < 0 ? (text, "0") : (text[..point], text[(point + 1)..]);
-        if (whole.Length is 0 or > 6 || fraction.Length is 0 or > 3
-            || !int.TryParse(whole, NumberStyles.None, CultureInfo.InvariantCulture, out var cores)
+        var (integer, fraction) = point < 0 ? (text, "0") : (text[..point], text[(point + 1)..]);
+        if (integer.Length is 0 or > 6 || fraction.Length is 0 or > 3
+            || !int.TryParse(integer, NumberStyles.None, CultureInfo.InvariantCulture, out var cores)
             || !int.TryParse(fraction.PadRight(3, '0'), NumberStyles.None, CultureInfo.InvariantCulture, out var thousandths))
         {
             return false;

@@ -5,13 +5,13 @@ namespace Pryvd.Model;
 /// <summary>
 /// Identifies a request across retries: 32 hexadecimal digits, and the applied index at the time of its creation.
 /// </summary>
-public readonly record struct RequestId(string Digits, LogIndex MadeAt) : IComparable<RequestId>
+public readonly record struct RequestId(string Digits, LogIndex CreatedAt) : IComparable<RequestId>
 {
     public const int Length = 32;
 
     public bool IsNone => Digits.Length == 0;
 
-    public bool IsValid => Names.IsHex(Digits, Length, Length) && MadeAt >= LogIndex.Zero;
+    public bool IsValid => Names.IsHex(Digits, Length, Length) && CreatedAt >= LogIndex.Zero;
 
     /// <summary>Parses the format of <see cref="ToString"/>, which the API also uses.</summary>
     public static bool TryParse(string text, out RequestId id)
@@ -30,10 +30,10 @@ public readonly record struct RequestId(string Digits, LogIndex MadeAt) : ICompa
     /// <summary>Orders by creation index, then ordinally by the digits.</summary>
     public int CompareTo(RequestId other)
     {
-        var made = MadeAt.CompareTo(other.MadeAt);
-        return made != 0 ? made : string.CompareOrdinal(Digits, other.Digits);
+        var byIndex = CreatedAt.CompareTo(other.CreatedAt);
+        return byIndex != 0 ? byIndex : string.CompareOrdinal(Digits, other.Digits);
     }
 
     /// <summary>Formats the id as 32 digits, a dash and the index.</summary>
-    public override string ToString() => $"{Digits}-{MadeAt}";
+    public override string ToString() => $"{Digits}-{CreatedAt}";
 }

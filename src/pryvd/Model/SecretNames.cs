@@ -5,13 +5,13 @@ namespace Pryvd.Model;
 /// <summary>Recognizes variable names that usually hold secrets.</summary>
 public static partial class SecretNames
 {
-    public static bool Has(string name) => Secret().IsMatch(name) && !Harmless().IsMatch(name);
+    public static bool LooksSecret(string name) => Secret().IsMatch(name) && !Harmless().IsMatch(name);
 
     /// <summary>
     /// Returns the command to suggest for setting a missing variable. For a likely password, the command keeps the value
     /// unreadable and out of the shell history.
     /// </summary>
-    public static string CommandFor(string key) => Has(key) ? $"pryvd var set --secret {key}=@FILE" : $"pryvd var set {key}=VALUE";
+    public static string CommandFor(string key) => LooksSecret(key) ? $"pryvd var set --secret {key}=@FILE" : $"pryvd var set {key}=VALUE";
 
     [GeneratedRegex("PASSWORD|PASSWD|PASSPHRASE|REQUIREPASS|MASTERAUTH|SECRET|CREDENTIAL|PRIVATE_?KEY|API_?KEY|(^|[_.-])(PASS|TOKEN|PW)$|[_.-](KEY|PWD)$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex Secret();

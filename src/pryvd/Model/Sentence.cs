@@ -4,5 +4,5 @@ namespace Pryvd.Model;
 internal static class Sentence
 {
     /// <summary>Appends a period unless the text already ends with one.</summary>
-    public static string Of(string text) => text.EndsWith('.') ? text : text + ".";
+    public static string WithPeriod(string text) => text.EndsWith('.') ? text : text + ".";
 }

@@ -45,7 +45,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// <summary>
     /// How long a returning node keeps the data of instances that continued elsewhere without it, or 0 to keep it forever.
     /// </summary>
-    public static readonly SettingRule LeftDataHours = new("pryvd.left_data_hours", 720, 0, 87_600) { Since = 4 };
+    public static readonly SettingRule OrphanedDataHours = new("pryvd.left_data_hours", 720, 0, 87_600) { Since = 4 };
 
     /// <summary>Nodes that have been dead for this long are retired. 0 disables this.</summary>
     public static readonly SettingRule RetireAfterMinutes = new("pryvd.retire_after_minutes", 0, 0, 525_600) { Since = 2 };
@@ -65,20 +65,20 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     public static readonly SettingRule LogsMaxAgeHours = new(LogSettings.Prefix + "max_age_hours", 336, 1, 87_600) { Since = LogSettings.Since };
 
     /// <summary>Maximum time for which an instance's processes are paused while a copy of their files is completed.</summary>
-    public static readonly SettingRule HoldMs = new("pryvd.hold_ms", 1_000, 10, 60_000) { Since = 4 };
+    public static readonly SettingRule PauseLimitMs = new("pryvd.hold_ms", 1_000, 10, 60_000) { Since = 4 };
 
     /// <summary>
     /// How often each home is copied to a standby node, unless its component specifies otherwise. 0 means never.
     /// </summary>
-    public static readonly SettingRule Standby = new("pryvd.standby", 0, 0, Standbys.MostMs) { Since = 4, IsTime = true };
+    public static readonly SettingRule Standby = new("pryvd.standby", 0, 0, Standbys.MaxIntervalMs) { Since = 4, IsTime = true };
 
     /// <summary>
     /// How long a node must be unresponsive before instances with <c>home: standby</c> fail over, losing their latest writes.
     /// </summary>
-    public static readonly SettingRule StandbyAfter = new("pryvd.standby.after", 120_000, 0, Standbys.MostMs) { Since = 4, IsTime = true };
+    public static readonly SettingRule StandbyAfter = new("pryvd.standby.after", 120_000, 0, Standbys.MaxIntervalMs) { Since = 4, IsTime = true };
 
     public static readonly IReadOnlyList<SettingRule> All =
-        [EventsMaxCount, EventsMaxAgeHours, Voters, Members, HeartbeatMs, ElectionMs, HistoryMaxVersions, DeadTimeoutMs, PortsFirst, PortsLast, FailoverParallel, ComponentVersions, DeletedHours, LeftDataHours, RetireAfterMinutes, UserMovesPerHour, InstanceMovesPerHour, LogsMaxSizeMb, LogsMaxAgeHours, Standby, StandbyAfter, HoldMs];
+        [EventsMaxCount, EventsMaxAgeHours, Voters, Members, HeartbeatMs, ElectionMs, HistoryMaxVersions, DeadTimeoutMs, PortsFirst, PortsLast, FailoverParallel, ComponentVersions, DeletedHours, OrphanedDataHours, RetireAfterMinutes, UserMovesPerHour, InstanceMovesPerHour, LogsMaxSizeMb, LogsMaxAgeHours, Standby, StandbyAfter, PauseLimitMs];
 
     /// <summary>The cluster version that introduced this setting.</summary>
     public uint Since { get; private init; } = 1;
@@ -92,12 +92,12 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// <summary>Returns an error message if a write to a setting is invalid, otherwise null.</summary>
     /// <param name="clusterVersion">The message is stored with the replicated reply, so it must not mention settings that older
     /// nodes do not know.</param>
-    public static string? Problem(VarName name, string json, bool secret, uint clusterVersion)
+    public static string? Validate(VarName name, string json, bool secret, uint clusterVersion)
     {
-        var isOfBackups = clusterVersion >= BackupSettings.Since && BackupSettings.IsKey(name.Key);
-        if (isOfBackups && name.Scope == VarScope.Cluster)
+        var isBackupSetting = clusterVersion >= BackupSettings.Since && BackupSettings.IsKey(name.Key);
+        if (isBackupSetting && name.Scope == VarScope.Cluster)
         {
-            return secret ? null : BackupSettings.Problem(name.Key, json);
+            return secret ? null : BackupSettings.Validate(name.Key, json);
         }
 
         if (secret && name.Scope == VarScope.Cluster && clusterVersion >= ReceiverSetting.Since && ReceiverSetting.IsKey(name.Key))
@@ -113,28 +113,28 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
 
         if (clusterVersion >= LogSettings.Since && name.Key == LogSettings.SendToKey)
         {
-            return LogSettings.Problem(json);
+            return LogSettings.Validate(json);
         }
 
         if (clusterVersion >= ReceiverSetting.Since && ReceiverSetting.IsKey(name.Key))
         {
-            return ReceiverJson.Problem(json) is { } wrong ? $"{name.Key} {wrong}" : null;
+            return ReceiverJson.Validate(json) is { } receiverError ? $"{name.Key} {receiverError}" : null;
         }
 
         if (clusterVersion >= Silence.Since && name.Key == Silence.Key)
         {
-            return Silence.Problem(json);
+            return Silence.Validate(json);
         }
 
         var hasSources = clusterVersion >= SourceSetting.Since;
         if (hasSources && SourceSetting.IsKey(name.Key))
         {
-            return SourceJson.Problem(json) is { } problem ? $"{name.Key} {problem}" : null;
+            return SourceJson.Validate(json) is { } error ? $"{name.Key} {error}" : null;
         }
 
         var known = All.Where(rule => rule.Since <= clusterVersion).ToList();
         return known.Find(rule => rule.Key == name.Key) is { } rule
-            ? rule.Problem(json)
+            ? rule.Validate(json)
             : $"there is no setting {name.Key}; settings are {string.Join(", ", known.Select(other => other.Key))}{(hasSources ? $", {SourceSetting.Prefix}NAME, {(clusterVersion >= ReceiverSetting.Since ? $"{ReceiverSetting.Prefix}NAME, " : "")}{LogSettings.SendToKey} and {BackupSettings.Prefix}*" : "")}";
     }
 
@@ -180,7 +180,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     public long? Find(VarTable vars) =>
         vars.Find(new VarName(VarScope.Cluster, Key)) is { } set && TryParse(set.Json, out var value) ? value : null;
 
-    private string? Problem(string json)
+    private string? Validate(string json)
     {
         if (TryParse(json, out _))
         {
@@ -201,7 +201,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
 
     private static bool TryMilliseconds(string json, out long value)
     {
-        var isTime = Quantities.TryMilliseconds(json.StartsWith('"') ? ExtraVar.Bare(json) : "", out var milliseconds);
+        var isTime = Quantities.TryMilliseconds(json.StartsWith('"') ? ExtraVar.Unquote(json) : "", out var milliseconds);
         value = milliseconds;
         return isTime;
     }

@@ -8,9 +8,9 @@ public sealed record Settings
     public const string Prefix = "pryvd.";
 
     /// <summary>Minimum number of heartbeats that must fit into the shortest election timeout.</summary>
-    private const int LeastHeartbeats = 3;
+    private const int MinHeartbeatsPerElection = 3;
 
-    private const int LongestUsualHeartbeatMs = 100;
+    private const int MaxDefaultHeartbeatMs = 100;
 
     public static readonly Settings Default = From(VarTable.Empty);
 
@@ -54,8 +54,8 @@ public sealed record Settings
     /// <summary>How many hours the data of a deleted component is retained.</summary>
     public required int DeletedHours { get; init; }
 
-    /// <inheritdoc cref="SettingRule.LeftDataHours"/>
-    public required int LeftDataHours { get; init; }
+    /// <inheritdoc cref="SettingRule.OrphanedDataHours"/>
+    public required int OrphanedDataHours { get; init; }
 
     /// <summary>Nodes that have been dead for this long are retired. 0 disables this.</summary>
     public required int RetireAfterMinutes { get; init; }
@@ -74,8 +74,8 @@ public sealed record Settings
     /// <inheritdoc cref="SettingRule.StandbyAfter"/>
     public required int StandbyAfterMs { get; init; }
 
-    /// <inheritdoc cref="SettingRule.HoldMs"/>
-    public required int HoldMs { get; init; }
+    /// <inheritdoc cref="SettingRule.PauseLimitMs"/>
+    public required int PauseLimitMs { get; init; }
 
     /// <summary>The sources from which machines are discovered, sorted by name.</summary>
     public required IReadOnlyList<SourceSetting> Sources { get; init; }
@@ -92,7 +92,7 @@ public sealed record Settings
             EventsMaxAgeHours = SettingRule.EventsMaxAgeHours.Read(vars),
             Voters = (int)SettingRule.Voters.Read(vars),
             Members = (int)SettingRule.Members.Read(vars),
-            HeartbeatMs = (int)(SettingRule.HeartbeatMs.Find(vars) ?? UsualHeartbeatMs(electionMs)),
+            HeartbeatMs = (int)(SettingRule.HeartbeatMs.Find(vars) ?? DefaultHeartbeatMs(electionMs)),
             ElectionMs = electionMs,
             HistoryMaxVersions = (int)SettingRule.HistoryMaxVersions.Read(vars),
             DeadTimeoutMs = (int)SettingRule.DeadTimeoutMs.Read(vars),
@@ -101,13 +101,13 @@ public sealed record Settings
             FailoverParallel = (int)SettingRule.FailoverParallel.Read(vars),
             ComponentVersions = (int)SettingRule.ComponentVersions.Read(vars),
             DeletedHours = (int)SettingRule.DeletedHours.Read(vars),
-            LeftDataHours = (int)SettingRule.LeftDataHours.Read(vars),
+            OrphanedDataHours = (int)SettingRule.OrphanedDataHours.Read(vars),
             RetireAfterMinutes = (int)SettingRule.RetireAfterMinutes.Read(vars),
             UserMovesPerHour = (int)SettingRule.UserMovesPerHour.Read(vars),
             InstanceMovesPerHour = (int)SettingRule.InstanceMovesPerHour.Read(vars),
             StandbyMs = (int)SettingRule.Standby.Read(vars),
             StandbyAfterMs = (int)SettingRule.StandbyAfter.Read(vars),
-            HoldMs = (int)SettingRule.HoldMs.Read(vars),
+            PauseLimitMs = (int)SettingRule.PauseLimitMs.Read(vars),
             Receivers = ReceiverSetting.In(vars).Count(),
             Sources = [.. vars.InScope(VarScope.Cluster).Where(item => SourceSetting.IsKey(item.Name.Key)).Select(SourceOf)],
         };
@@ -118,26 +118,26 @@ public sealed record Settings
     /// is never below the rule's default: all versions must accept the same settings, and older ones validate against that fixed
     /// number.
     /// </summary>
-    private static long UsualHeartbeatMs(int electionMs) => Math.Clamp(electionMs / LeastHeartbeats, SettingRule.HeartbeatMs.Default, LongestUsualHeartbeatMs);
+    private static long DefaultHeartbeatMs(int electionMs) => Math.Clamp(electionMs / MinHeartbeatsPerElection, SettingRule.HeartbeatMs.Default, MaxDefaultHeartbeatMs);
 
     /// <summary>Returns an error message if the settings conflict with each other, otherwise null.</summary>
-    public string? Problem() => TimingProblem() ?? PortsProblem() ?? SourcesProblem() ?? ReceiversProblem();
+    public string? Validate() => ValidateTiming() ?? ValidatePorts() ?? ValidateSources() ?? ValidateReceivers();
 
     private static SourceSetting SourceOf(ExtraVar item) => SourceJson.Read(item.Name.Key[SourceSetting.Prefix.Length..], item.Json, item.Version);
 
-    private string? SourcesProblem() => Sources.Count <= SourceSetting.MaxSources
+    private string? ValidateSources() => Sources.Count <= SourceSetting.MaxSources
         ? null
         : $"{Sources.Count} sources of machines are more than {SourceSetting.MaxSources}; put several lists into one";
 
-    private string? ReceiversProblem() => Receivers <= ReceiverSetting.MaxReceivers
+    private string? ValidateReceivers() => Receivers <= ReceiverSetting.MaxReceivers
         ? null
         : $"{Receivers} receivers of messages are more than {ReceiverSetting.MaxReceivers}; let one pass them on to several people";
 
-    private string? TimingProblem() => ElectionMs >= LeastHeartbeats * HeartbeatMs
+    private string? ValidateTiming() => ElectionMs >= MinHeartbeatsPerElection * HeartbeatMs
         ? null
         : $"{SettingRule.ElectionMs.Key} ({ElectionMs}) must be at least three times {SettingRule.HeartbeatMs.Key} ({HeartbeatMs}); set both in one command";
 
-    private string? PortsProblem() => PortsFirst <= PortsLast
+    private string? ValidatePorts() => PortsFirst <= PortsLast
         ? null
         : $"{SettingRule.PortsFirst.Key} ({PortsFirst}) must not be above {SettingRule.PortsLast.Key} ({PortsLast}); set both in one command";
 }

@@ -8,9 +8,9 @@ namespace Pryvd.Model;
 /// </summary>
 public static class SourceJson
 {
-    private const int DefaultEveryMs = 60_000;
-    private const int LeastEveryMs = 1_000;
-    private const int MostEveryMs = 7 * 86_400_000;
+    private const int DefaultIntervalMs = 60_000;
+    private const int MinIntervalMs = 1_000;
+    private const int MaxIntervalMs = 7 * 86_400_000;
     private const int MaxRules = 32;
 
     private static readonly string[] Kinds = ["file", "http", "dns", "command"];
@@ -18,12 +18,12 @@ public static class SourceJson
     private static readonly string[] RuleKeys = ["name", "tag", "group", "tags"];
 
     /// <summary>Returns an error message to print after the variable's key, or null if the value is a valid source.</summary>
-    public static string? Problem(string json)
+    public static string? Validate(string json)
     {
         using var document = JsonDocument.Parse(json);
         try
         {
-            return Problem(document.RootElement);
+            return Validate(document.RootElement);
         }
         catch (InvalidOperationException)
         {
@@ -42,54 +42,54 @@ public static class SourceJson
         {
             Name = name,
             Kind = Enum.Parse<SourceKind>(kind, ignoreCase: true),
-            Place = kind == "command" ? [.. source.GetProperty(kind).EnumerateArray().Select(word => word.GetString()!)] : [Text(source, kind)],
+            Location = kind == "command" ? [.. source.GetProperty(kind).EnumerateArray().Select(word => word.GetString()!)] : [Text(source, kind)],
             Server = Text(source, "server"),
-            EveryMs = Quantities.TryMilliseconds(Text(source, "every"), out var every) ? every : DefaultEveryMs,
-            Rules = source.TryGetProperty("commission", out var rules) ? [.. rules.EnumerateArray().Select(Rule)] : [],
+            IntervalMs = Quantities.TryMilliseconds(Text(source, "every"), out var every) ? every : DefaultIntervalMs,
+            Rules = source.TryGetProperty("commission", out var rules) ? [.. rules.EnumerateArray().Select(ReadRule)] : [],
             Version = version,
         };
     }
 
-    private static string? Problem(JsonElement source) => source.ValueKind != JsonValueKind.Object
+    private static string? Validate(JsonElement source) => source.ValueKind != JsonValueKind.Object
         ? """must be an object, such as {"file": "/etc/pryvd/machines", "every": "1m"}"""
-        : KeysProblem(source, Keys) ?? PlaceProblem(source) ?? TimeProblem(source) ?? RulesProblem(source);
+        : ValidateKeys(source, Keys) ?? ValidateLocation(source) ?? ValidateInterval(source) ?? ValidateRules(source);
 
-    private static CommissionRule Rule(JsonElement rule) => new(
+    private static CommissionRule ReadRule(JsonElement rule) => new(
         Text(rule, "name"),
         Text(rule, "tag"),
         Text(rule, "group"),
         rule.TryGetProperty("tags", out var tags) ? TagsOf(tags) : TagSet.Empty);
 
-    private static string? PlaceProblem(JsonElement source)
+    private static string? ValidateLocation(JsonElement source)
     {
-        var given = Kinds.Where(kind => source.TryGetProperty(kind, out _)).ToList();
-        if (given.Count != 1)
+        var presentKinds = Kinds.Where(kind => source.TryGetProperty(kind, out _)).ToList();
+        if (presentKinds.Count != 1)
         {
-            return $"needs one of {string.Join(", ", Kinds)}; it has {(given.Count == 0 ? "none" : string.Join(" and ", given))}";
+            return $"needs one of {string.Join(", ", Kinds)}; it has {(presentKinds.Count == 0 ? "none" : string.Join(" and ", presentKinds))}";
         }
 
-        if (source.TryGetProperty("server", out _) && (given[0] != "dns" || !IsText(source, "server")))
+        if (source.TryGetProperty("server", out _) && (presentKinds[0] != "dns" || !IsText(source, "server")))
         {
             return "has 'server' for dns only: the IP of a name server, or IP:PORT";
         }
 
-        return given[0] switch
+        return presentKinds[0] switch
         {
             "file" when !IsText(source, "file") || Text(source, "file")[0] != '/' => "needs an absolute path as 'file'",
             "http" when !IsText(source, "http") || !IsUrl(Text(source, "http")) => "needs an address that begins with http:// or https:// as 'http'",
             "dns" when !IsText(source, "dns") || !Names.IsName(Text(source, "dns")) => "needs the name of SRV records as 'dns', such as _pryvd._tcp.example.com",
-            "command" when !IsCommand(source.GetProperty("command")) => $"needs a list as 'command': the absolute path of a program, and at most {MaxWords - 1} arguments",
+            "command" when !IsCommand(source.GetProperty("command")) => $"needs a list as 'command': the absolute path of a program, and at most {MaxArguments - 1} arguments",
             _ => null,
         };
     }
 
-    private static string? TimeProblem(JsonElement source) =>
+    private static string? ValidateInterval(JsonElement source) =>
         !source.TryGetProperty("every", out _)
-        || (IsText(source, "every") && Quantities.TryMilliseconds(Text(source, "every"), out var every) && every is >= LeastEveryMs and <= MostEveryMs)
+        || (IsText(source, "every") && Quantities.TryMilliseconds(Text(source, "every"), out var every) && every is >= MinIntervalMs and <= MaxIntervalMs)
             ? null
             : "needs a time from 1s to 7d as 'every', such as 30s or 5m";
 
-    private static string? RulesProblem(JsonElement source)
+    private static string? ValidateRules(JsonElement source)
     {
         if (!source.TryGetProperty("commission", out var rules))
         {
@@ -98,19 +98,19 @@ public static class SourceJson
 
         return rules.ValueKind != JsonValueKind.Array || rules.GetArrayLength() > MaxRules
             ? $"needs a list of at most {MaxRules} rules as 'commission'"
-            : rules.EnumerateArray().Select(RuleProblem).FirstOrDefault(problem => problem is not null);
+            : rules.EnumerateArray().Select(ValidateRule).FirstOrDefault(error => error is not null);
     }
 
-    private static string? RuleProblem(JsonElement rule)
+    private static string? ValidateRule(JsonElement rule)
     {
         if (rule.ValueKind != JsonValueKind.Object)
         {
             return """needs rules such as {"name": "web-*", "group": "web"} in 'commission'""";
         }
 
-        if (KeysProblem(rule, RuleKeys) is { } problem)
+        if (ValidateKeys(rule, RuleKeys) is { } error)
         {
-            return "in a rule of 'commission' " + problem;
+            return "in a rule of 'commission' " + error;
         }
 
         if (RuleKeys.Take(3).FirstOrDefault(key => rule.TryGetProperty(key, out _) && !IsText(rule, key)) is { } empty)
@@ -133,7 +133,7 @@ public static class SourceJson
             return """needs texts as 'tags' in a rule of 'commission', such as {"disk": "ssd"}""";
         }
 
-        return TagsOf(tags).Problem() is { } tagError ? "has a rule in 'commission' in which " + tagError : null;
+        return TagsOf(tags).Validate() is { } tagError ? "has a rule in 'commission' in which " + tagError : null;
     }
 
     private static TagSet TagsOf(JsonElement tags) => TagSet.From(tags.EnumerateObject().Select(tag => KeyValuePair.Create(tag.Name, tag.Value.GetString()!)));

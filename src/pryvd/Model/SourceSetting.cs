@@ -17,12 +17,12 @@ public sealed record SourceSetting
     public required SourceKind Kind { get; init; }
 
     /// <summary>A path, a URL, an SRV record name, or a command's executable and arguments.</summary>
-    public required IReadOnlyList<string> Place { get; init; }
+    public required IReadOnlyList<string> Location { get; init; }
 
     /// <summary>The name server as IP or IP:PORT, or empty to use the resolvers of the leader's machine.</summary>
     public required string Server { get; init; }
 
-    public required int EveryMs { get; init; }
+    public required int IntervalMs { get; init; }
 
     /// <summary>The first matching rule applies.</summary>
     public required IReadOnlyList<CommissionRule> Rules { get; init; }

@@ -21,15 +21,15 @@ public sealed class TagSet : IEquatable<TagSet>
 
     public static TagSet From(IEnumerable<KeyValuePair<string, string>> _tags) => new(Empty._tags.SetItems(_tags));
 
-    /// <summary>Merges the tags, with <paramref name="stronger"/> taking precedence.</summary>
-    public TagSet With(TagSet stronger) => new(_tags.SetItems(stronger._tags));
+    /// <summary>Merges the tags, with <paramref name="overrides"/> taking precedence.</summary>
+    public TagSet With(TagSet overrides) => new(_tags.SetItems(overrides._tags));
 
     public TagSet Without(IEnumerable<string> keys) => new(_tags.RemoveRange(keys));
 
     public bool Has(string key) => _tags.ContainsKey(key);
 
     /// <summary>Returns an error message, or null if the tags are valid.</summary>
-    public string? Problem()
+    public string? Validate()
     {
         if (_tags.Count > MaxTags)
         {

@@ -19,8 +19,8 @@ public readonly struct Utf8Text(byte[] bytes) : IEquatable<Utf8Text>
     public static Utf8Text From(string text) => new(Encoding.UTF8.GetBytes(text));
 
     /// <summary>Wraps the bytes of a protobuf field. They are immutable, so they are not copied where possible.</summary>
-    public static Utf8Text Of(ByteString text) =>
-        new(MemoryMarshal.TryGetArray(text.Memory, out var bytes) && bytes.Array is { } whole && whole.Length == text.Length ? whole : text.ToByteArray());
+    public static Utf8Text Wrap(ByteString text) =>
+        new(MemoryMarshal.TryGetArray(text.Memory, out var bytes) && bytes.Array is { } array && array.Length == text.Length ? array : text.ToByteArray());
 
     public static bool operator ==(Utf8Text left, Utf8Text right) => left.Equals(right);
 

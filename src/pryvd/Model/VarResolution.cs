@@ -11,7 +11,7 @@ public static class VarResolution
         VarTable vars, string node, string group, string component, IReadOnlyList<ExtraVar> action)
     {
         var byKey = new SortedDictionary<string, List<ExtraVar>>(StringComparer.Ordinal);
-        foreach (var item in StrongestFirst(vars, node, group, component, action))
+        foreach (var item in InPrecedenceOrder(vars, node, group, component, action))
         {
             if (!byKey.TryGetValue(item.Name.Key, out var stack))
             {
@@ -26,19 +26,19 @@ public static class VarResolution
 
     /// <summary>Returns the effective variable for a key, or null if it is not set in any scope.</summary>
     public static ExtraVar? Find(VarTable vars, string node, string group, string component, string key) =>
-        vars.Find(new VarName(VarScope.OfComponent(component), key))
-        ?? vars.Find(new VarName(VarScope.OfNode(node), key))
-        ?? vars.Find(new VarName(VarScope.OfGroup(group), key))
+        vars.Find(new VarName(VarScope.ForComponent(component), key))
+        ?? vars.Find(new VarName(VarScope.ForNode(node), key))
+        ?? vars.Find(new VarName(VarScope.ForGroup(group), key))
         ?? vars.Find(new VarName(VarScope.Cluster, key));
 
-    private static IEnumerable<ExtraVar> StrongestFirst(
+    private static IEnumerable<ExtraVar> InPrecedenceOrder(
         VarTable vars, string node, string group, string component, IReadOnlyList<ExtraVar> action) =>
         action
-            .Concat(vars.InScope(VarScope.OfComponent(component)))
-            .Concat(vars.InScope(VarScope.OfNode(node)))
-            .Concat(vars.InScope(VarScope.OfGroup(group)))
+            .Concat(vars.InScope(VarScope.ForComponent(component)))
+            .Concat(vars.InScope(VarScope.ForNode(node)))
+            .Concat(vars.InScope(VarScope.ForGroup(group)))
             .Concat(vars.InScope(VarScope.Cluster));
 }
 
 /// <summary>The effective variable for a key, and the variables that it shadows in order of precedence.</summary>
-public sealed record ResolvedVar(ExtraVar Winner, IReadOnlyList<ExtraVar> Hidden);
+public sealed record ResolvedVar(ExtraVar Winner, IReadOnlyList<ExtraVar> Shadowed);

@@ -5,11 +5,11 @@ public readonly record struct VarScope(VarScopeKind Kind, string Name) : ICompar
 {
     public static readonly VarScope Cluster = new(VarScopeKind.Cluster, "");
 
-    public static VarScope OfGroup(string name) => new(VarScopeKind.Group, name);
+    public static VarScope ForGroup(string name) => new(VarScopeKind.Group, name);
 
-    public static VarScope OfNode(string name) => new(VarScopeKind.Node, name);
+    public static VarScope ForNode(string name) => new(VarScopeKind.Node, name);
 
-    public static VarScope OfComponent(string name) => new(VarScopeKind.Component, name);
+    public static VarScope ForComponent(string name) => new(VarScopeKind.Component, name);
 
     /// <summary>Parses the format of <see cref="ToString"/>.</summary>
     public static bool TryParse(string text, out VarScope scope)

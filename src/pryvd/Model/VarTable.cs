@@ -15,18 +15,18 @@ public sealed record VarTable
     private ImmutableSortedDictionary<VarScope, ImmutableSortedDictionary<string, ExtraVar>> Scopes { get; init; } =
         ImmutableSortedDictionary<VarScope, ImmutableSortedDictionary<string, ExtraVar>>.Empty;
 
-    private ImmutableSortedSet<Grave> Graves { get; init; } = ImmutableSortedSet<Grave>.Empty;
+    private ImmutableSortedSet<Tombstone> Tombstones { get; init; } = ImmutableSortedSet<Tombstone>.Empty;
 
     /// <summary>Number of variables, excluding deleted ones.</summary>
     public int Count { get; private init; }
 
-    public int DeletedCount => Graves.Count;
+    public int DeletedCount => Tombstones.Count;
 
     /// <summary>Total size in bytes that counts toward the cluster's limit.</summary>
     public long Size { get; private init; }
 
     /// <summary>The oldest tombstone, or null if there is none.</summary>
-    public ExtraVar? OldestDeleted => Graves.IsEmpty ? null : FindAny(Graves[0].Name);
+    public ExtraVar? OldestDeleted => Tombstones.IsEmpty ? null : FindAny(Tombstones[0].Name);
 
     public ExtraVar? Find(VarName name) => FindAny(name) is { Deleted: false } found ? found : null;
 
@@ -45,7 +45,7 @@ public sealed record VarTable
     {
         Scopes = items.GroupBy(item => item.Name.Scope).ToImmutableSortedDictionary(
             scope => scope.Key, scope => NoVars.AddRange(scope.Select(item => KeyValuePair.Create(item.Name.Key, item)))),
-        Graves = [.. items.Where(item => item.Deleted).Select(Grave.Of)],
+        Tombstones = [.. items.Where(item => item.Deleted).Select(Tombstone.From)],
         Count = items.Count(item => !item.Deleted),
         Size = items.Sum(item => (long)item.Size),
     };
@@ -57,8 +57,8 @@ public sealed record VarTable
         return this with
         {
             Scopes = Scopes.SetItem(item.Name.Scope, scope.SetItem(item.Name.Key, item)),
-            Graves = Rebury(old, item),
-            Count = Count + Living(item) - Living(old),
+            Tombstones = UpdateTombstones(old, item),
+            Count = Count + CountIfActive(item) - CountIfActive(old),
             Size = Size + item.Size - (old?.Size ?? 0),
         };
     }
@@ -69,25 +69,25 @@ public sealed record VarTable
         return this with
         {
             Scopes = scope.IsEmpty ? Scopes.Remove(item.Name.Scope) : Scopes.SetItem(item.Name.Scope, scope),
-            Graves = Rebury(item, null),
-            Count = Count - Living(item),
+            Tombstones = UpdateTombstones(item, null),
+            Count = Count - CountIfActive(item),
             Size = Size - item.Size,
         };
     }
 
-    private static int Living(ExtraVar? item) => item is { Deleted: false } ? 1 : 0;
+    private static int CountIfActive(ExtraVar? item) => item is { Deleted: false } ? 1 : 0;
 
-    private ImmutableSortedSet<Grave> Rebury(ExtraVar? old, ExtraVar? item)
+    private ImmutableSortedSet<Tombstone> UpdateTombstones(ExtraVar? old, ExtraVar? item)
     {
-        var graves = old is { Deleted: true } ? Graves.Remove(Grave.Of(old)) : Graves;
-        return item is { Deleted: true } ? graves.Add(Grave.Of(item)) : graves;
+        var tombstones = old is { Deleted: true } ? Tombstones.Remove(Tombstone.From(old)) : Tombstones;
+        return item is { Deleted: true } ? tombstones.Add(Tombstone.From(item)) : tombstones;
     }
 
-    private readonly record struct Grave(long Index, VarName Name) : IComparable<Grave>
+    private readonly record struct Tombstone(long Index, VarName Name) : IComparable<Tombstone>
     {
-        public static Grave Of(ExtraVar item) => new(item.Index.Value, item.Name);
+        public static Tombstone From(ExtraVar item) => new(item.Index.Value, item.Name);
 
-        public int CompareTo(Grave other)
+        public int CompareTo(Tombstone other)
         {
             var indexes = Index.CompareTo(other.Index);
             return indexes != 0 ? indexes : Name.CompareTo(other.Name);

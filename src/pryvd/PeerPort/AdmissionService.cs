@@ -14,7 +14,7 @@ internal sealed class AdmissionService(NodeHost host, LeaderCalls leader) : Admi
     /// <summary>Anyone who can reach the port may call this, so the size of the forwarded request is limited.</summary>
     public override Task<AdmitReply> Admit(AdmitRequest request, ServerCallContext context)
     {
-        if (!PeerProtocol.Understands(request.ProtocolVersion))
+        if (!PeerProtocol.Supports(request.ProtocolVersion))
         {
             throw new RpcException(new Status(
                 StatusCode.FailedPrecondition,

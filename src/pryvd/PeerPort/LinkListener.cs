@@ -16,80 +16,80 @@ namespace Pryvd.PeerPort;
 /// <summary>
 /// Serves the peer port's connections that were negotiated as links, each until it closes or is rejected with a reason.
 /// </summary>
-internal sealed class LinkListener(ILogger logger, IReadOnlyDictionary<SslApplicationProtocol, Func<ConnectionContext, ILinkEnd>> ends)
+internal sealed class LinkListener(ILogger logger, IReadOnlyDictionary<SslApplicationProtocol, Func<ConnectionContext, ILinkHandler>> handlers)
 {
-    private static readonly TimeSpan HearingPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Routes connections by their negotiated protocol. A connection without one, such as a probe, is closed.</summary>
     /// <param name="http2">Handles gRPC connections.</param>
-    public ConnectionDelegate Take(ConnectionDelegate http2) => connection =>
+    public ConnectionDelegate Dispatch(ConnectionDelegate http2) => connection =>
         {
             if (connection.Features.Get<ITlsApplicationProtocolFeature>() is not { ApplicationProtocol.IsEmpty: false } negotiated)
             {
                 return Task.CompletedTask;
             }
 
-            return ends.TryGetValue(new SslApplicationProtocol(negotiated.ApplicationProtocol.ToArray()), out var open)
-                ? ServeAsync(connection, open(connection))
+            return handlers.TryGetValue(new SslApplicationProtocol(negotiated.ApplicationProtocol.ToArray()), out var createHandler)
+                ? ServeAsync(connection, createHandler(connection))
                 : http2(connection);
         };
 
-    private async Task ServeAsync(ConnectionContext connection, ILinkEnd end)
+    private async Task ServeAsync(ConnectionContext connection, ILinkHandler handler)
     {
         var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? CancellationToken.None;
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(stopping, connection.ConnectionClosed);
+        using var closed = CancellationTokenSource.CreateLinkedTokenSource(stopping, connection.ConnectionClosed);
         try
         {
             if (connection.Features.Get<IConnectionSocketFeature>() is { } transport)
             {
-                DeadPeers.Notice(transport.Socket);
+                DeadPeerDetection.EnableForReceiver(transport.Socket);
             }
 
-            if (await RefusalOfAsync(connection, end, over.Token) is { } refusal)
+            if (await ReceiveUntilRejectedAsync(connection, handler, closed.Token) is { } rejection)
             {
-                await end.RefuseAsync(refusal);
+                await handler.RejectAsync(rejection);
             }
 
-            await HearAsync(connection, over.Token);
+            await DrainAsync(connection, closed.Token);
         }
-        catch (Exception gone) when (gone is IOException or SocketException or ObjectDisposedException or OperationCanceledException or ConnectionAbortedException)
+        catch (Exception failure) when (failure is IOException or SocketException or ObjectDisposedException or OperationCanceledException or ConnectionAbortedException)
         {
             // The peer opens a new link when it has something to send.
         }
     }
 
     /// <summary>Returns the reason why the link was rejected, or null if it closed normally.</summary>
-    private async Task<RpcException?> RefusalOfAsync(ConnectionContext connection, ILinkEnd end, CancellationToken over)
+    private async Task<RpcException?> ReceiveUntilRejectedAsync(ConnectionContext connection, ILinkHandler handler, CancellationToken closed)
     {
         try
         {
-            await end.TakeAsync(over);
+            await handler.ReceiveAsync(closed);
             return null;
         }
         catch (RpcException refused)
         {
             return refused;
         }
-        catch (Exception failure) when (StoreFaults.Of(failure) is { } unavailable)
+        catch (Exception failure) when (StoreFaults.ToRpcException(failure) is { } unavailable)
         {
             return unavailable;
         }
-        catch (Exception broken) when (broken is WireFormatException or InvalidProtocolBufferException)
+        catch (Exception malformed) when (malformed is WireFormatException or InvalidProtocolBufferException)
         {
-            logger.LogWarning("Rejected a malformed message from node {Node} at {Address}: {Reason}", NodeOf(connection), connection.RemoteEndPoint, broken.Message);
-            return new RpcException(new Status(StatusCode.Internal, $"Malformed message: {broken.Message}"));
+            logger.LogWarning("Rejected a malformed message from node {Node} at {Address}: {Reason}", NodeOf(connection), connection.RemoteEndPoint, malformed.Message);
+            return new RpcException(new Status(StatusCode.Internal, $"Malformed message: {malformed.Message}"));
         }
     }
 
     /// <summary>
     /// Reads until the other side closes. Closing with unread data would reset the connection and discard the last reply.
     /// </summary>
-    private static async Task HearAsync(ConnectionContext connection, CancellationToken over)
+    private static async Task DrainAsync(ConnectionContext connection, CancellationToken closed)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(over);
-        patience.CancelAfter(HearingPatience);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(closed);
+        deadline.CancelAfter(DrainTimeout);
         var input = connection.Transport.Input;
-        while (await input.ReadAsync(patience.Token) is { IsCompleted: false } read)
+        while (await input.ReadAsync(deadline.Token) is { IsCompleted: false } read)
         {
             input.AdvanceTo(read.Buffer.End);
         }

@@ -18,7 +18,7 @@ namespace Pryvd.PeerPort;
 /// <summary>
 /// The receiving end of a link for consensus messages. It passes them to the replica on the thread that reads them.
 /// </summary>
-internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionContext connection) : ILinkEnd
+internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionContext connection) : ILinkHandler
 {
     private const int MaxOpeningBytes = 1024;
 
@@ -26,12 +26,12 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     private const int MaxStandbys = LinkRecords.MaxAnswerBytes / 200;
 
     /// <summary>The peer must identify itself promptly after opening a link.</summary>
-    private static readonly TimeSpan OpeningPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan OpeningTimeout = TimeSpan.FromSeconds(10);
 
-    public async Task TakeAsync(CancellationToken over)
+    public async Task ReceiveAsync(CancellationToken closed)
     {
         var node = access.RequireNode(connection.Features);
-        var opening = await ReadOpeningAsync(over);
+        var opening = await ReadOpeningAsync(closed);
         var opened = host.RequireSession();
         if (node != opened.NodeId || opening.Start is null)
         {
@@ -47,23 +47,23 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         var session = opened as MemberSession
             ?? throw new RpcException(new Status(StatusCode.FailedPrecondition, "This node is an observer and takes no part in consensus."));
         Introduce(session, node, opening);
-        session.Transport.Called(node, opening.Address);
+        session.Transport.OnPeerConnected(node, opening.Address);
         var answeredAt = host.Clock.GetTimestamp();
         await AcceptAsync(session);
-        LinkReading.GoOnInline(connection);
-        await LinkRecords.ReadAsync(connection.Transport.Input, TakeAllAsync, over);
+        InlineCompletions.Enable(connection);
+        await LinkRecords.ReadAsync(connection.Transport.Input, HandleRecordsAsync, closed);
 
-        async ValueTask<ReadOnlySequence<byte>> TakeAllAsync(ReadOnlySequence<byte> received)
+        async ValueTask<ReadOnlySequence<byte>> HandleRecordsAsync(ReadOnlySequence<byte> received)
         {
             // Revoking the certificate or ending the session also closes the link.
             access.RequireNode(connection.Features);
-            RequireSame(session);
+            RequireSameSession(session);
             while (LinkRecords.TryRead(ref received, PeerProtocol.MaxMessageBytes, out var record))
             {
                 session.Receive(Decode(session, record.ToArray(), node), node);
             }
 
-            if (host.Clock.GetElapsedTime(answeredAt) >= LinkPulse.Pace)
+            if (host.Clock.GetElapsedTime(answeredAt) >= LinkHeartbeat.AckInterval)
             {
                 answeredAt = host.Clock.GetTimestamp();
                 await AcceptAsync(session);
@@ -73,8 +73,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         }
     }
 
-    public Task RefuseAsync(RpcException refusal) =>
-        AnswerAsync(new LinkAnswer { Status = (int)refusal.StatusCode, Message = refusal.Status.Detail, NewerEpoch = (refusal as EpochOverException)?.Newer.Value ?? 0 });
+    public Task RejectAsync(RpcException rejection) =>
+        AnswerAsync(new LinkAnswer { Status = (int)rejection.StatusCode, Message = rejection.Status.Detail, NewerEpoch = (rejection as EpochOverException)?.Newer.Value ?? 0 });
 
     /// <summary>
     /// The leader may have joined while this node was down. It must get replies, or it could never bring this node up to date
@@ -96,7 +96,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     /// </summary>
     private StartAnswer AnswerTo(StartQuestion question, Epoch epoch, string node, ClusterSession session)
     {
-        if (node == session.NodeId && epoch <= session.Epoch && question.Run != host.Copy.OwnRun && host.Copy.Asked(question.Address))
+        if (node == session.NodeId && epoch <= session.Epoch && question.Run != host.CloneDetector.RunId && host.CloneDetector.RecordProbe(question.Address))
         {
             host.Logger.LogWarning("A copy of this machine was started at {Address} and was rejected", question.Address);
         }
@@ -105,12 +105,12 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         var progress = session is MemberSession { Leads: true } leader ? leader.Runner.Status.Members.FirstOrDefault(item => item.Id == member) : null;
         return new StartAnswer
         {
-            Run = host.Copy.OwnRun,
+            Run = host.CloneDetector.RunId,
             Epoch = session.Epoch.Value,
-            Addresses = { known is null ? [] : session.Channels.Places.Of(node, known.Address) },
+            Addresses = { known is null ? [] : session.Channels.Addresses.CandidatesFor(node, known.Address) },
             Acknowledged = progress?.Match.Value ?? 0,
             Starts = known is null ? 0 : DiskCopies.StartsOf(known, member),
-            Hours = known is null || !(session.LeaderSilence < StartCheck.Pace) ? 0 : DiskCopies.HoursOf(known, member),
+            Hours = known is null || !(session.LeaderSilence < StartCheck.ReminderInterval) ? 0 : DiskCopies.HoursOf(known, member),
             Commit = session.Commit.Value,
             Leads = session.Leads,
             Standbys = { question.WithStandbys ? StandbysOf(new NodeId(node), session) : [] },
@@ -124,27 +124,27 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         var assigned = running.Assignments.On(home)
             .Where(held => held.HomeFrom == 0 && (held.Standby == self || held.History.FormerStandby == self))
             .Select(held => held.Instance);
-        var removed = running.LeftHomes.Values.Where(left => left.Node == home && left.Standby == self).Select(left => left.Instance);
+        var removed = running.OrphanedHomes.Values.Where(left => left.Node == home && left.Standby == self).Select(left => left.Instance);
         var kept = assigned.Concat(removed).ToHashSet();
         return host.Workloads.ReadStandbys()
             .Where(copy => kept.Contains(copy.Key))
-            .OrderByDescending(copy => copy.Value.MomentMs)
+            .OrderByDescending(copy => copy.Value.SnapshotTimeMs)
             .Take(MaxStandbys)
-            .ToDictionary(copy => $"{copy.Key}", copy => copy.Value.MomentMs);
+            .ToDictionary(copy => $"{copy.Key}", copy => copy.Value.SnapshotTimeMs);
     }
 
-    private async Task<LinkOpening> ReadOpeningAsync(CancellationToken over)
+    private async Task<LinkOpening> ReadOpeningAsync(CancellationToken closed)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(over);
-        patience.CancelAfter(OpeningPatience);
-        return LinkOpening.Parser.ParseFrom(await LinkRecords.FirstAsync(connection.Transport.Input, MaxOpeningBytes, patience.Token));
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(closed);
+        deadline.CancelAfter(OpeningTimeout);
+        return LinkOpening.Parser.ParseFrom(await LinkRecords.ReadFirstAsync(connection.Transport.Input, MaxOpeningBytes, deadline.Token));
     }
 
     private Task AcceptAsync(MemberSession session) => AnswerAsync(new LinkAnswer { Moved = { session.Transport.Moved } });
 
-    private async Task AnswerAsync(LinkAnswer answer) => await connection.Transport.Output.WriteAsync(LinkRecords.Of(answer));
+    private async Task AnswerAsync(LinkAnswer answer) => await connection.Transport.Output.WriteAsync(LinkRecords.Encode(answer));
 
-    private void RequireSame(MemberSession session)
+    private void RequireSameSession(MemberSession session)
     {
         if (host.Session != session)
         {

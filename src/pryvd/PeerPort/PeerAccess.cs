@@ -17,7 +17,7 @@ namespace Pryvd.PeerPort;
 /// </summary>
 internal sealed class PeerAccess(NodeHost host)
 {
-    private readonly ConditionalWeakTable<X509Certificate2, KnownCheck> _checked = [];
+    private readonly ConditionalWeakTable<X509Certificate2, CachedCheck> _checked = [];
 
     /// <summary>Returns the id of the calling node, which may act only for itself.</summary>
     /// <exception cref="RpcException">The caller does not belong to the cluster, or no longer does.</exception>
@@ -36,13 +36,13 @@ internal sealed class PeerAccess(NodeHost host)
 
         if (!check.IsMember)
         {
-            throw Refuse(check.Reason);
+            throw Deny(check.Reason);
         }
 
         var view = session.Store.Read();
         var node = view.State.Nodes.Find(new NodeId(check.Name!.NodeId));
-        return view.IsRevoked(check.Serial!) || node is { IsGone: true } || (node is null && NodeDrafts.MayHaveForgotten(view.State, certificate!.NotAfter.ToUniversalTime()))
-            ? throw Refuse($"Node {node?.Name ?? check.Name.NodeId} was removed from the cluster and its certificate revoked. To rejoin, run 'pryvd leave --force' on that node and join with a new token.")
+        return view.IsRevoked(check.Serial!) || node is { IsRemoved: true } || (node is null && NodeTransactionExtensions.MayBePrunedRevocation(view.State, certificate!.NotAfter.ToUniversalTime()))
+            ? throw Deny($"Node {node?.Name ?? check.Name.NodeId} was removed from the cluster and its certificate revoked. To rejoin, run 'pryvd leave --force' on that node and join with a new token.")
             : check.Name.NodeId;
     }
 
@@ -57,54 +57,54 @@ internal sealed class PeerAccess(NodeHost host)
         var check = session.Certificates.CheckClient(certificate);
         if (check is not { Verdict: PeerVerdict.Accepted or PeerVerdict.Revoked, Name: { } name, Serial: { } serial })
         {
-            throw Refuse(check.Reason);
+            throw Deny(check.Reason);
         }
 
         var view = session.Store.Read();
         var node = view.State.Nodes.Find(new Model.NodeId(name.NodeId));
-        return node is { IsGone: true } || (view.IsRevoked(serial) && node?.Certificate.Serial != serial);
+        return node is { IsRemoved: true } || (view.IsRevoked(serial) && node?.Certificate.Serial != serial);
     }
 
     /// <summary>A cached result is valid only for the membership in which it was computed.</summary>
-    private PeerCheck Check(PeerCertificates judge, X509Certificate2 certificate)
+    private PeerCheck Check(PeerCertificates validator, X509Certificate2 certificate)
     {
-        if (_checked.TryGetValue(certificate, out var known) && known.Judge == judge)
+        if (_checked.TryGetValue(certificate, out var cached) && cached.Validator == validator)
         {
-            return known.Check;
+            return cached.Check;
         }
 
-        var check = judge.CheckClient(certificate);
-        _checked.AddOrUpdate(certificate, new KnownCheck(judge, check));
+        var check = validator.CheckClient(certificate);
+        _checked.AddOrUpdate(certificate, new CachedCheck(validator, check));
         return check;
     }
 
-    private sealed record KnownCheck(PeerCertificates Judge, PeerCheck Check);
+    private sealed record CachedCheck(PeerCertificates Validator, PeerCheck Check);
 
     /// <summary>Authorizes a call that a node makes on behalf of an operator.</summary>
     /// <exception cref="RpcException">The node does not belong to the cluster, or its operators may not make this
     /// call.</exception>
-    public void RequirePerson(ServerCallContext context, IMessage request) => RequirePerson(RequireNode(context), context.Method, Acts.Reveals(request));
+    public void RequireOperator(ServerCallContext context, IMessage request) => RequireOperator(RequireNode(context), context.Method, MethodAccess.RevealsSecrets(request));
 
     /// <param name="node">The calling node.</param>
     /// <param name="method">The method that the operator called.</param>
-    /// <param name="reveals">Whether the call returns secrets.</param>
+    /// <param name="revealsSecrets">Whether the call returns secrets.</param>
     /// <exception cref="RpcException">Operators on that node may not make this call.</exception>
-    public void RequirePerson(string node, string method, bool reveals)
+    public void RequireOperator(string node, string method, bool revealsSecrets)
     {
-        if ((reveals || Acts.Changes(method)) && host.RequireSession().Store.Read().State.Nodes.Find(new NodeId(node)) is { } asking && !asking.MayOperate())
+        if ((revealsSecrets || MethodAccess.IsWrite(method)) && host.RequireSession().Store.Read().State.Nodes.Find(new NodeId(node)) is { } callerNode && !callerNode.MayOperate())
         {
-            throw Refuse(asking.OnlyLooks());
+            throw Deny(callerNode.ReadOnlyMessage());
         }
     }
 
     /// <exception cref="RpcException">A node made a request on behalf of another node.</exception>
-    public static void RequireSelf(string asked, string node)
+    public static void RequireSelf(string subjectNode, string node)
     {
-        if (asked != node)
+        if (subjectNode != node)
         {
-            throw Refuse($"Node {node} made a request for node {asked}; a node may act only for itself.");
+            throw Deny($"Node {node} made a request for node {subjectNode}; a node may act only for itself.");
         }
     }
 
-    private static RpcException Refuse(string reason) => new(new Status(StatusCode.PermissionDenied, reason));
+    private static RpcException Deny(string reason) => new(new Status(StatusCode.PermissionDenied, reason));
 }

@@ -29,13 +29,13 @@ internal static class PeerListener
         IPEndPoint listen, NodeHost host, LeaderCalls leader, ArtifactStore artifacts, StreamServer streams, NodeHealth health, Serilog.ILogger log)
     {
         var access = new PeerAccess(host);
-        var links = new LinkListener(host.Logger, new Dictionary<SslApplicationProtocol, Func<ConnectionContext, ILinkEnd>>
+        var links = new LinkListener(host.Logger, new Dictionary<SslApplicationProtocol, Func<ConnectionContext, ILinkHandler>>
         {
             [PeerProtocol.Messages] = connection => new MessageLink(host, access, connection),
-            [PeerProtocol.Calls] = connection => new ForwardAnswering(host, leader, access, connection),
+            [PeerProtocol.Calls] = connection => new ForwardedCallHandler(host, leader, access, connection),
             [PeerProtocol.Streams] = connection => new StreamLink(streams, access, connection),
         });
-        var builder = GrpcApp.Begin(log, StoreFaults.Of, PeerProtocol.MaxMessageBytes);
+        var builder = GrpcApp.CreateBuilder(log, StoreFaults.ToRpcException, PeerProtocol.MaxMessageBytes);
         builder.Services.AddSingleton(new PeerService(host, leader, artifacts, access)).AddSingleton(new AdmissionService(host, leader)).AddSingleton(health.Service);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
@@ -44,9 +44,9 @@ internal static class PeerListener
             {
                 OnConnection = _ => ValueTask.FromResult(ServerOptions(host)),
                 HandshakeTimeout = TimeSpan.FromSeconds(10),
-            }).Use(links.Take));
+            }).Use(links.Dispatch));
         });
-        var app = builder.Finish();
+        var app = builder.BuildGrpcApp();
         app.MapGrpcService<PeerService>();
         app.MapGrpcService<AdmissionService>();
         app.MapGrpcService<HealthServiceImpl>();
@@ -55,11 +55,11 @@ internal static class PeerListener
             await app.StartAsync();
             return app;
         }
-        catch (IOException taken)
+        catch (IOException failure)
         {
             await app.DisposeAsync();
             throw new StartupException(
-                $"The peer port {listen} cannot be bound: {taken.Message} Stop what uses it, or choose another with --listen.", taken);
+                $"The peer port {listen} cannot be bound: {failure.Message} Stop what uses it, or choose another with --listen.", failure);
         }
     }
 

@@ -16,7 +16,7 @@ namespace Pryvd.PeerPort;
 /// <summary>The gRPC service for calls between nodes.</summary>
 internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, PeerAccess access) : Peer.PeerBase
 {
-    private readonly ArtifactSending _artifacts = new(artifacts);
+    private readonly ArtifactSender _artifacts = new(artifacts);
     private readonly LogIntake _collected = new(host);
     private readonly LogService _logs = new(host, new Watches(host, WatchLimits.Default));
 
@@ -33,37 +33,37 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
             Epoch = session.Epoch.Value,
             ProtocolVersion = PeerProtocol.Version,
             CommandVersion = CommandVersions.Known,
-            Version = NodeFacts.Version,
+            Version = LocalNodeInfo.Version,
             LeaderAddress = session.Leads ? host.Address : session.Leader?.Address ?? "",
-            HasCustody = host.IdentityFolder.Custody.Exists,
+            HasCustody = host.IdentityFolder.KeyStore.Exists,
         });
     }
 
     public override Task<TakeCustodyReply> TakeCustody(TakeCustodyRequest request, ServerCallContext context)
     {
-        var giver = access.RequireNode(context);
+        var sender = access.RequireNode(context);
         var identity = host.RequireSession().Identity;
-        if (!host.RequireSession().Configuration.IsEmpty && !host.RequireSession().IsVoter(giver))
+        if (!host.RequireSession().Configuration.IsEmpty && !host.RequireSession().IsVoter(sender))
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {giver} is not a voter; only voters hold and distribute the keys."));
+            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {sender} is not a voter; only voters hold and distribute the keys."));
         }
 
-        using var keys = CustodyKeys.FromMessage(request);
-        host.IdentityFolder.Custody.Store(keys, identity.Authority.RawData);
+        using var keys = ClusterKeys.FromMessage(request);
+        host.IdentityFolder.KeyStore.Store(keys, identity.Authority.RawData);
         return Task.FromResult(new TakeCustodyReply());
     }
 
     public override Task<RejoinReply> Rejoin(RejoinRequest request, ServerCallContext context)
     {
         PeerAccess.RequireSelf(request.NodeId, access.RequireNode(context));
-        RequireOwnVote();
+        RequireVoter();
         return leader.CallAsync<RejoinReply>(request, context, new Model.Actor(request.NodeId, -1, 0));
     }
 
     public override Task<RenewReply> Renew(RenewRequest request, ServerCallContext context)
     {
         PeerAccess.RequireSelf(request.NodeId, access.RequireNode(context));
-        RequireOwnVote();
+        RequireVoter();
         return leader.CallAsync<RenewReply>(request, context, new Model.Actor(request.NodeId, -1, 0));
     }
 
@@ -74,7 +74,7 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
     }
 
     /// <summary>Only a voter may forward these requests, so other nodes reject them at once.</summary>
-    private void RequireOwnVote()
+    private void RequireVoter()
     {
         if (host.RequireSession() is var session && !session.IsVoter(session.NodeId))
         {
@@ -102,25 +102,25 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
             throw new RpcException(new Status(StatusCode.Unavailable, $"Node {node} is not the leader, as far as this node knows."));
         }
 
-        _ = Task.Run(() => Candidacy.RunAsync(host, session));
+        _ = Task.Run(() => CandidateFlow.RunAsync(host, session));
         return Task.FromResult(new BecomeCandidateReply());
     }
 
     public override Task ReadLogs(Pryv.V1.ReadLogsRequest request, IServerStreamWriter<Pryv.V1.LogLines> responseStream, ServerCallContext context)
     {
         access.RequireNode(context);
-        return _logs.ReadHere(request, responseStream, context);
+        return _logs.ReadLocal(request, responseStream, context);
     }
 
     public override Task CollectLogs(IAsyncStreamReader<LogBatch> requestStream, IServerStreamWriter<LogBatchStored> responseStream, ServerCallContext context) =>
-        _collected.TakeAsync(new Model.NodeId(access.RequireNode(context)), requestStream, responseStream, context);
+        _collected.ReceiveAsync(new Model.NodeId(access.RequireNode(context)), requestStream, responseStream, context);
 
     public override Task FindLogs(Pryv.V1.FindLogsRequest request, IServerStreamWriter<Pryv.V1.FoundLogs> responseStream, ServerCallContext context) =>
         _collected.FindAsync(new Model.NodeId(access.RequireNode(context)), request, responseStream, context);
 
     public override Task<Pryv.V1.DecideDataReply> DecideData(Pryv.V1.DecideDataRequest request, ServerCallContext context)
     {
-        access.RequirePerson(context, request);
+        access.RequireOperator(context, request);
         return host.Workloads.DecideDataAsync(request, context.CancellationToken);
     }
 
@@ -134,7 +134,7 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
 
     public override async Task<Pryv.V1.DeleteCopyReply> DeleteCopy(Pryv.V1.DeleteCopyRequest request, ServerCallContext context)
     {
-        access.RequirePerson(context, request);
+        access.RequireOperator(context, request);
         await LocalCopies.DeleteAsync(host.RequireSession(), request.Id, context);
         return new Pryv.V1.DeleteCopyReply();
     }
@@ -144,31 +144,31 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         var session = host.RequireSession();
         await Reads.ConfirmAsync(session, context);
         var (isRemoved, state) = (access.IsRemoved(context), session.Store.Read().State);
-        var elsewhere = isRemoved ? state.Running.Assignments.All.Where(held => held.Spec.KeepsData && state.Nodes.Find(held.Node) is { } node && Model.Components.RouteTable.IsServing(state, held, node) && !Operations.RestoreJob.IsNew(state, held.Instance)) : [];
-        return new RemovalAnswer { Removed = isRemoved, Epoch = session.Epoch.Value, Elsewhere = { elsewhere.Select(held => held.Instance.ToString()) } };
+        var elsewhere = isRemoved ? state.Running.Assignments.All.Where(assignment => assignment.Spec.KeepsData && state.Nodes.Find(assignment.Node) is { } node && Model.Components.RouteTable.IsServing(state, assignment, node) && !Operations.RestoreJob.WasRecentlyReplaced(state, assignment.Instance)) : [];
+        return new RemovalAnswer { Removed = isRemoved, Epoch = session.Epoch.Value, Elsewhere = { elsewhere.Select(assignment => assignment.Instance.ToString()) } };
     }
 
     public override Task<Pryv.V1.RenderInstanceReply> RenderInstance(Pryv.V1.RenderInstanceRequest request, ServerCallContext context)
     {
-        access.RequirePerson(context, request);
+        access.RequireOperator(context, request);
         return host.Workloads.RenderAsync(request, context.CancellationToken);
     }
 
     public override Task<Pryv.V1.ReadPartsReply> ReadParts(Pryv.V1.ReadPartsRequest request, ServerCallContext context)
     {
-        access.RequirePerson(context, request);
+        access.RequireOperator(context, request);
         return host.Workloads.ReadPartsAsync(request, context.CancellationToken);
     }
 
     public override Task<Pryv.V1.RestartPartReply> RestartPart(Pryv.V1.RestartPartRequest request, ServerCallContext context)
     {
-        access.RequirePerson(context, request);
+        access.RequireOperator(context, request);
         return host.Workloads.RestartPartAsync(request, context.CancellationToken);
     }
 
     public override Task<Pryv.V1.FindPlaceReply> FindPlace(Pryv.V1.FindPlaceRequest request, ServerCallContext context)
     {
-        access.RequirePerson(context, request);
+        access.RequireOperator(context, request);
         return BackupService.FindHereAsync(host, request, context.CancellationToken);
     }
 

@@ -26,10 +26,10 @@ internal static class SessionCheck
         // Checked before the version, because a peer from an old epoch must learn that whatever version it runs.
         if (epoch < session.Epoch)
         {
-            throw new EpochOverException(new Status(StatusCode.FailedPrecondition, StartCheck.Over(epoch, session.Epoch, session.Parts)), session.Epoch);
+            throw new EpochOverException(new Status(StatusCode.FailedPrecondition, StartCheck.OldEpochMessage(epoch, session.Epoch, session.Context)), session.Epoch);
         }
 
-        if (!PeerProtocol.Understands(version))
+        if (!PeerProtocol.Supports(version))
         {
             throw new RpcException(new Status(
                 StatusCode.FailedPrecondition,
@@ -41,7 +41,7 @@ internal static class SessionCheck
             // Only a member of this node's configuration is trusted to retire it by announcing a later epoch.
             if (session is MemberSession && session.Configuration.All.Any(m => m.Node == node))
             {
-                _ = host.RetireAsync(session, StartCheck.Over(session.Epoch, epoch, session.Parts));
+                _ = host.RetireAsync(session, StartCheck.OldEpochMessage(session.Epoch, epoch, session.Context));
             }
 
             throw new RpcException(new Status(StatusCode.Unavailable, $"This node is still in epoch {session.Epoch} and cannot continue."));

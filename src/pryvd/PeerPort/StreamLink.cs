@@ -6,18 +6,18 @@ using Pryvd.Peers.Links;
 namespace Pryvd.PeerPort;
 
 /// <summary>The receiving end of a stream, which connects the caller to a process on this node.</summary>
-internal sealed class StreamLink(StreamServer streams, PeerAccess access, ConnectionContext connection) : ILinkEnd
+internal sealed class StreamLink(StreamServer streams, PeerAccess access, ConnectionContext connection) : ILinkHandler
 {
     private readonly Stream _input = connection.Transport.Input.AsStream(leaveOpen: true);
-    private readonly PieceWriter _output = OutputOf(connection.Transport.Output.AsStream(leaveOpen: true));
+    private readonly ChunkWriter _output = OutputOf(connection.Transport.Output.AsStream(leaveOpen: true));
 
-    public async Task TakeAsync(CancellationToken over)
+    public async Task ReceiveAsync(CancellationToken closed)
     {
         var node = access.RequireNode(connection.Features);
-        await streams.ServeAsync(node, new PieceReader(_ => Task.FromResult(_input)), _output, over);
+        await streams.ServeAsync(node, new ChunkReader(_ => Task.FromResult(_input)), _output, closed);
     }
 
-    private static PieceWriter OutputOf(Stream stream) => new(_ => Task.FromResult(stream));
+    private static ChunkWriter OutputOf(Stream stream) => new(_ => Task.FromResult(stream));
 
-    public Task RefuseAsync(RpcException refusal) => _output.RefuseAsync(refusal);
+    public Task RejectAsync(RpcException rejection) => _output.RejectAsync(rejection);
 }

@@ -19,12 +19,12 @@ internal sealed class ForwardLink : IDisposable
     private const int ReadBytes = 16 * 1024;
 
     /// <summary>The precision of call timeouts.</summary>
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan DeadlineCheckInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly Channel<ForwardCall> _queue = Channel.CreateBounded<ForwardCall>(MaxWaiting);
     private readonly ConcurrentDictionary<long, WaitingCall> _waiting = new();
     private readonly CancellationTokenSource _stop = new();
-    private readonly Timer _watch;
+    private readonly Timer _deadlineTimer;
     private readonly Action _pump;
     private LinkWriter<ForwardCall>? _writer;
     private long _id;
@@ -34,7 +34,7 @@ internal sealed class ForwardLink : IDisposable
     /// <param name="dial">Opens the connection. Calls are queued until it is open.</param>
     public ForwardLink(Func<CancellationToken, Task<OpenLink>> dial)
     {
-        _watch = new Timer(static link => ((ForwardLink)link!).Watch(), this, Timeout.Infinite, Timeout.Infinite);
+        _deadlineTimer = new Timer(static link => ((ForwardLink)link!).CheckDeadlines(), this, Timeout.Infinite, Timeout.Infinite);
         _pump = () => Volatile.Read(ref _writer)?.Pump();
         _ = RunAsync(dial);
     }
@@ -43,7 +43,7 @@ internal sealed class ForwardLink : IDisposable
     public bool IsBroken => Volatile.Read(ref _broken) is not null;
 
     /// <inheritdoc cref="ForwardLinks.CallAsync"/>
-    public Task<ForwardReply> CallAsync(ForwardRequest request, CallPatience patience)
+    public Task<ForwardReply> CallAsync(ForwardRequest request, CallDeadline deadline)
     {
         if (request.CalculateSize() > MaxCallBytes)
         {
@@ -51,7 +51,7 @@ internal sealed class ForwardLink : IDisposable
         }
 
         var id = Interlocked.Increment(ref _id);
-        var call = new WaitingCall(patience);
+        var call = new WaitingCall(deadline);
         _waiting[id] = call;
         if (!_queue.Writer.TryWrite(new ForwardCall { Id = id, Request = request }))
         {
@@ -64,7 +64,7 @@ internal sealed class ForwardLink : IDisposable
         else
         {
             Batch.AtEnd(_pump);
-            KeepWatching();
+            ScheduleDeadlineCheck();
         }
 
         return call.Task;
@@ -80,7 +80,7 @@ internal sealed class ForwardLink : IDisposable
             await using var stream = link.Stream;
             var writer = new LinkWriter<ForwardCall>(stream, _queue.Reader, LinkRecords.Write);
             Volatile.Write(ref _writer, writer);
-            await link.UseAsync(writer, LinkRecords.ReaderOf(stream, ReadBytes), PeerProtocol.MaxMessageBytes, Take, _stop.Token);
+            await link.RunAsync(writer, LinkRecords.ReaderOf(stream, ReadBytes), PeerProtocol.MaxMessageBytes, HandleReply, _stop.Token);
         }
         catch (RpcException failure)
         {
@@ -94,7 +94,7 @@ internal sealed class ForwardLink : IDisposable
     }
 
     /// <exception cref="RpcException">The leader has rejected the link.</exception>
-    private void Take(ReadOnlySequence<byte> record)
+    private void HandleReply(ReadOnlySequence<byte> record)
     {
         var answer = ForwardAnswer.Parser.ParseFrom(record);
         var reply = answer.Reply ?? new ForwardReply();
@@ -110,29 +110,29 @@ internal sealed class ForwardLink : IDisposable
     }
 
     /// <summary>One timer checks all calls. It is stopped while there are none.</summary>
-    private void KeepWatching()
+    private void ScheduleDeadlineCheck()
     {
         if (Volatile.Read(ref _isWatching) == 0 && Interlocked.Exchange(ref _isWatching, 1) == 0)
         {
-            _watch.Change(Pace, Timeout.InfiniteTimeSpan);
+            _deadlineTimer.Change(DeadlineCheckInterval, Timeout.InfiniteTimeSpan);
         }
     }
 
-    private void Watch()
+    private void CheckDeadlines()
     {
         Volatile.Write(ref _isWatching, 0);
         var now = Environment.TickCount64;
         foreach (var (id, call) in _waiting)
         {
-            if (call.WhyGiveUp(now) is { } why)
+            if (call.CheckDeadline(now) is { } failure)
             {
-                Fail(id, why);
+                Fail(id, failure);
             }
         }
 
         if (!_waiting.IsEmpty)
         {
-            KeepWatching();
+            ScheduleDeadlineCheck();
         }
     }
 
@@ -145,13 +145,13 @@ internal sealed class ForwardLink : IDisposable
 
         _queue.Writer.TryComplete();
         _stop.Cancel();
-        _watch.Dispose();
+        _deadlineTimer.Dispose();
 
         // Fail the calls on another thread, because this one may hold a lock that their continuations need.
-        ThreadPool.UnsafeQueueUserWorkItem(static link => link.link.GiveUp(link.failure), (link: this, failure), preferLocal: false);
+        ThreadPool.UnsafeQueueUserWorkItem(static link => link.link.FailAll(link.failure), (link: this, failure), preferLocal: false);
     }
 
-    private void GiveUp(RpcException failure)
+    private void FailAll(RpcException failure)
     {
         foreach (var id in _waiting.Keys)
         {
@@ -167,30 +167,30 @@ internal sealed class ForwardLink : IDisposable
         }
     }
 
-    private sealed class WaitingCall(CallPatience patience) : TaskCompletionSource<ForwardReply>
+    private sealed class WaitingCall(CallDeadline deadline) : TaskCompletionSource<ForwardReply>
     {
-        private long _movedAt;
+        private long _leaderChangedAt;
 
         /// <summary>Returns the exception to fail the call with, or null while the reply can still arrive in time.</summary>
         /// <param name="now">The current time in milliseconds.</param>
-        public Exception? WhyGiveUp(long now)
+        public Exception? CheckDeadline(long now)
         {
-            if (patience.Cancel.IsCancellationRequested)
+            if (deadline.Cancel.IsCancellationRequested)
             {
-                return new OperationCanceledException(patience.Cancel);
+                return new OperationCanceledException(deadline.Cancel);
             }
 
-            if (now >= patience.Until)
+            if (now >= deadline.Until)
             {
                 return new TimeoutException("the leader did not answer in time");
             }
 
-            if (_movedAt == 0 && patience.LeaderMoved.IsCompleted)
+            if (_leaderChangedAt == 0 && deadline.LeaderChanged.IsCompleted)
             {
-                _movedAt = now;
+                _leaderChangedAt = now;
             }
 
-            return _movedAt > 0 && now - _movedAt >= CallPatience.Grace.TotalMilliseconds
+            return _leaderChangedAt > 0 && now - _leaderChangedAt >= CallDeadline.Grace.TotalMilliseconds
                 ? new RpcException(new Status(StatusCode.Unavailable, "the leader has changed"))
                 : null;
         }

@@ -7,15 +7,15 @@ namespace Pryvd.Peers;
 public sealed class ForwardLinks(PeerChannels channels) : IDisposable
 {
     private readonly Lock _gate = new();
-    private PeerAt? _to;
+    private PeerEndpoint? _to;
     private ForwardLink? _link;
     private bool _closed;
 
     /// <exception cref="RpcException">The link broke, so the call may or may not have been executed, or the session has
     /// ended.</exception>
     /// <exception cref="TimeoutException">The leader did not answer in time.</exception>
-    public Task<ForwardReply> CallAsync(PeerAt leader, ForwardRequest request, CallPatience patience) =>
-        LinkTo(leader).CallAsync(request, patience);
+    public Task<ForwardReply> CallAsync(PeerEndpoint leader, ForwardRequest request, CallDeadline deadline) =>
+        LinkTo(leader).CallAsync(request, deadline);
 
     public void Dispose()
     {
@@ -27,7 +27,7 @@ public sealed class ForwardLinks(PeerChannels channels) : IDisposable
         }
     }
 
-    private ForwardLink LinkTo(PeerAt leader)
+    private ForwardLink LinkTo(PeerEndpoint leader)
     {
         lock (_gate)
         {
@@ -48,4 +48,4 @@ public sealed class ForwardLinks(PeerChannels channels) : IDisposable
 }
 
 /// <summary>A node and the address of its peer port.</summary>
-public sealed record PeerAt(string Node, string Address);
+public sealed record PeerEndpoint(string Node, string Address);

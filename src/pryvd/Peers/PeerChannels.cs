@@ -15,24 +15,24 @@ namespace Pryvd.Peers;
 /// Mutual TLS connections to peers, with one channel per node and address. The peer's certificate must identify the expected
 /// node.
 /// </summary>
-public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertificates judge, Action<PeerCheck> refused) : IDisposable
+public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertificates validator, Action<PeerCheck> onRejected) : IDisposable
 {
     /// <summary>
     /// After a network outage, TCP retransmits late, by up to the length of the outage. A new connection works at once, so a
     /// connection that does not answer within this time is closed.
     /// </summary>
-    private static readonly (TimeSpan Delay, TimeSpan Timeout) Ping = (TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3));
+    private static readonly (TimeSpan Delay, TimeSpan Timeout) KeepAlive = (TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3));
 
     private readonly ConcurrentDictionary<(string Node, string Address), GrpcChannel> _channels = new();
     private CancellationTokenSource _linksEnd = new();
     private volatile bool _closed;
 
     /// <summary>The current addresses of nodes whose recorded address is outdated.</summary>
-    public Whereabouts Places { get; } = new();
+    public PeerAddressCache Addresses { get; } = new();
 
     /// <param name="node">The id of the node that must answer, or empty to accept any member.</param>
     /// <param name="address">The address as host:port.</param>
-    public Peer.PeerClient Client(string node, string address) => new(Channel(node, Places.Of(node, address)[0]));
+    public Peer.PeerClient Client(string node, string address) => new(Channel(node, Addresses.CandidatesFor(node, address)[0]));
 
     /// <inheritdoc cref="Client"/>
     public ProgramStreams.ProgramStreamsClient Streams(string node, string address) => new PeerStreams(cancel => LinkAsync(node, address, PeerProtocol.Streams, cancel));
@@ -47,7 +47,7 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
             CloseAll();
         }
 
-        return _closed || channel is null ? throw Ended() : channel;
+        return _closed || channel is null ? throw SessionEnded() : channel;
     }
 
     /// <summary>Opens a connection for a link.</summary>
@@ -58,8 +58,8 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
     public async Task<OpenLink> LinkAsync(string node, string address, SslApplicationProtocol protocol, CancellationToken cancel)
     {
         var end = _linksEnd.Token;
-        var tls = PeerTls.Client(certificate(), judge, node, refused, protocol);
-        var (stream, source) = _closed ? throw Ended() : await Places.DialAsync(node, address, place => LinkDialer.DialAsync(place, tls, cancel));
+        var tls = PeerTls.Client(certificate(), validator, node, onRejected, protocol);
+        var (stream, source) = _closed ? throw SessionEnded() : await Addresses.DialAsync(node, address, candidate => LinkDialer.DialAsync(candidate, tls, cancel));
         return new OpenLink(stream, end, source);
     }
 
@@ -73,7 +73,7 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
     /// <summary>Closes the connections that use the previous certificate. Later calls use the new one.</summary>
     public void Renew() => CloseAll();
 
-    private static RpcException Ended() => new(new Status(StatusCode.Unavailable, "this node's session has ended"));
+    private static RpcException SessionEnded() => new(new Status(StatusCode.Unavailable, "this node's session has ended"));
 
     private void CloseAll()
     {
@@ -89,8 +89,8 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
 
     private GrpcChannel Open(string node, string address)
     {
-        var handler = GrpcTransport.MutualTls(certificate, (_, shown, _, _) => Accept(shown as X509Certificate2, node));
-        (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout) = Ping;
+        var handler = GrpcTransport.MutualTls(certificate, (_, presented, _, _) => Accept(presented as X509Certificate2, node));
+        (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout) = KeepAlive;
         return GrpcChannel.ForAddress($"https://{address}", new GrpcChannelOptions
         {
             HttpHandler = handler,
@@ -100,12 +100,12 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
         });
     }
 
-    private bool Accept(X509Certificate2? shown, string node)
+    private bool Accept(X509Certificate2? presented, string node)
     {
-        var check = judge.CheckServer(shown, node.Length == 0 ? null : node);
+        var check = validator.CheckServer(presented, node.Length == 0 ? null : node);
         if (!check.IsMember)
         {
-            refused(check);
+            onRejected(check);
         }
 
         return check.IsMember;

@@ -9,53 +9,53 @@ public sealed class PeerNotices
     /// <summary>
     /// Shorter outages are not reported, because they are normal for a node that is restarting or has just joined.
     /// </summary>
-    public static readonly TimeSpan Restart = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan RestartGrace = TimeSpan.FromSeconds(15);
 
     private readonly Lock _gate = new();
-    private readonly ConcurrentDictionary<string, Trouble> _last = new();
+    private readonly ConcurrentDictionary<string, Outage> _last = new();
 
     /// <summary>The peers that answered but rejected this node, with their reasons.</summary>
-    public IEnumerable<(string Node, string Reason)> Refusals =>
+    public IEnumerable<(string Node, string Reason)> Rejections =>
         _last.Where(p => p.Value.Notice.Refused).Select(p => (p.Key, p.Value.Notice.Reason));
 
     /// <summary>
     /// Returns the reason why a peer is unreachable, or an empty string if it is reachable or has not been contacted.
     /// </summary>
-    public string Of(string node) => _last.GetValueOrDefault(node)?.Notice.Reason ?? "";
+    public string ReasonFor(string node) => _last.GetValueOrDefault(node)?.Notice.Reason ?? "";
 
     /// <summary>
     /// The reason why a peer no longer accepts this node as part of the cluster, or null if no peer has denied it.
     /// </summary>
-    public string? Denial => _last.Values.FirstOrDefault(trouble => trouble.Notice.Denied)?.Notice.Reason;
+    public string? Denial => _last.Values.FirstOrDefault(outage => outage.Notice.Denied)?.Notice.Reason;
 
     /// <summary>
     /// Describes the data that this node, after its removal from the cluster, still has of instances that now run elsewhere.
     /// Empty if there is none.
     /// </summary>
-    public string LeftHomes { get; set; } = "";
+    public string OrphanedHomes { get; set; } = "";
 
     /// <returns>Whether to report the error now: it is new, and it is a rejection or a long outage.</returns>
-    public bool Put(string node, PeerNotice notice, TimeProvider clock)
+    public bool Record(string node, PeerNotice notice, TimeProvider clock)
     {
         lock (_gate)
         {
             var now = clock.GetTimestamp();
-            var before = _last.GetValueOrDefault(node);
-            var goesOn = before is not null && clock.GetElapsedTime(before.Seen, now) < Restart;
-            var begun = goesOn ? before!.Begun : now;
-            var told = goesOn || notice.Refused ? before?.Told : null;
-            var isNews = told != notice && (notice.Refused || clock.GetElapsedTime(begun, now) >= Restart);
-            _last[node] = new Trouble(notice, begun, now, isNews ? notice : told);
-            return isNews;
+            var previous = _last.GetValueOrDefault(node);
+            var continues = previous is not null && clock.GetElapsedTime(previous.LastAttemptAt, now) < RestartGrace;
+            var startedAt = continues ? previous!.StartedAt : now;
+            var reported = continues || notice.Refused ? previous?.Reported : null;
+            var shouldReport = reported != notice && (notice.Refused || clock.GetElapsedTime(startedAt, now) >= RestartGrace);
+            _last[node] = new Outage(notice, startedAt, now, shouldReport ? notice : reported);
+            return shouldReport;
         }
     }
 
     public void Clear(string node) => _last.TryRemove(node, out _);
 
-    /// <param name="Begun">The start of the current series of failed attempts.</param>
-    /// <param name="Seen">The time of the last attempt.</param>
-    /// <param name="Told">The error that was last reported.</param>
-    private sealed record Trouble(PeerNotice Notice, long Begun, long Seen, PeerNotice? Told);
+    /// <param name="StartedAt">The start of the current series of failed attempts.</param>
+    /// <param name="LastAttemptAt">The time of the last attempt.</param>
+    /// <param name="Reported">The error that was last reported.</param>
+    private sealed record Outage(PeerNotice Notice, long StartedAt, long LastAttemptAt, PeerNotice? Reported);
 }
 
 /// <summary>An error in communicating with a peer.</summary>
@@ -64,7 +64,7 @@ public sealed class PeerNotices
 /// cluster.</param>
 public sealed record PeerNotice(string Reason, bool Refused, bool Denied)
 {
-    public static PeerNotice Of(Exception failure, string reason)
+    public static PeerNotice From(Exception failure, string reason)
     {
         var denied = failure is RpcException { StatusCode: StatusCode.PermissionDenied or StatusCode.Unauthenticated };
         return new PeerNotice(reason, denied || failure is RpcException { StatusCode: StatusCode.FailedPrecondition }, denied);

@@ -45,5 +45,5 @@ public static class PeerProtocol
     public static LinkOpening StartOf(LogIdentity own, string run, string address) =>
         new(QuestionOf(own)) { Start = new StartQuestion { Run = run, Address = address, Member = own.Member.Value } };
 
-    public static bool Understands(uint version) => version is >= Oldest and <= Version;
+    public static bool Supports(uint version) => version is >= Oldest and <= Version;
 }

@@ -9,19 +9,19 @@ internal sealed class PeerStreams(Func<CancellationToken, Task<OpenLink>> dial) 
 {
     public override AsyncDuplexStreamingCall<StreamPiece, StreamPiece> Join(CallOptions options)
     {
-        var life = CancellationTokenSource.CreateLinkedTokenSource(options.CancellationToken);
-        var link = dial(life.Token);
+        var lifetime = CancellationTokenSource.CreateLinkedTokenSource(options.CancellationToken);
+        var link = dial(lifetime.Token);
         var stream = StreamOf(link);
         return new AsyncDuplexStreamingCall<StreamPiece, StreamPiece>(
-            new PieceWriter(cancel => stream.WaitAsync(cancel)), new PieceReader(cancel => stream.WaitAsync(cancel)), Task.FromResult(new Metadata()), () => Status.DefaultSuccess, () => [], () => End(life, stream));
+            new ChunkWriter(cancel => stream.WaitAsync(cancel)), new ChunkReader(cancel => stream.WaitAsync(cancel)), Task.FromResult(new Metadata()), () => Status.DefaultSuccess, () => [], () => End(lifetime, stream));
     }
 
     private static async Task<Stream> StreamOf(Task<OpenLink> link) => (await link).Stream;
 
-    private static void End(CancellationTokenSource life, Task<Stream> stream)
+    private static void End(CancellationTokenSource lifetime, Task<Stream> stream)
     {
-        life.Cancel();
+        lifetime.Cancel();
         _ = stream.ContinueWith(opened => opened.IsCompletedSuccessfully ? opened.Result.DisposeAsync().AsTask() : Task.FromResult(opened.Exception), TaskScheduler.Default);
-        life.Dispose();
+        lifetime.Dispose();
     }
 }

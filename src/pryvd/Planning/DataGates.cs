@@ -7,14 +7,14 @@ namespace Pryvd.Planning;
 
 /// <summary>
 /// The planner's part of <c>rollback: data</c>. An update goes: the standby catches up, the instance stops, the standby node
-/// keeps a copy, the new version starts. <see cref="DataReturns"/> brings that copy back after a rollback.
+/// keeps a copy, the new version starts. <see cref="DataRollbackScheduler"/> brings that copy back after a rollback.
 /// </summary>
 internal static class DataGates
 {
     /// <summary>Records the pre-update copies that standby nodes have reported.</summary>
-    public static void RecordCopies(PlanDraft draft)
+    public static void RecordCopies(PlanBuilder draft)
     {
-        foreach (var item in draft.Sorted)
+        foreach (var item in draft.Instances)
         {
             if (item.Assignment is not { Standby: { } node } assignment || !DataRollbacks.AwaitsCopy(item.Component, assignment))
             {
@@ -22,16 +22,16 @@ internal static class DataGates
             }
 
             // A job may still replace the data, and the copy would then be outdated.
-            var copy = draft.Input.View.Find(node)?.Standbys.GetValueOrDefault(item.Instance)?.Kept;
-            if (DataRollbacks.IsCopyFor(assignment, assignment.SpecVersion, copy) && !JobRules.Held(draft.Input.State).ContainsKey(item.Instance))
+            var copy = draft.Input.View.Find(node)?.Standbys.GetValueOrDefault(item.Instance)?.PreUpdate;
+            if (DataRollbacks.IsCopyFor(assignment, assignment.SpecVersion, copy) && !JobRules.LockedInstances(draft.Input.State).ContainsKey(item.Instance))
             {
-                draft.RecordCopy(item, node, copy!.MomentMs);
+                draft.RecordCopy(item, node, copy!.SnapshotTimeMs);
             }
         }
     }
 
     /// <summary>Returns whether the instance may start. If not, notes what it is waiting for.</summary>
-    public static bool AllowsStart(PlanDraft draft, Sorted item)
+    public static bool AllowsStart(PlanBuilder draft, ClassifiedInstance item)
     {
         if (!AllowsUpdate(draft, item))
         {
@@ -49,7 +49,7 @@ internal static class DataGates
     }
 
     /// <summary>Returns false, and notes the reason, while the data of the instance has to be brought back.</summary>
-    public static bool AllowsUpdate(PlanDraft draft, Sorted item)
+    public static bool AllowsUpdate(PlanBuilder draft, ClassifiedInstance item)
     {
         var assignment = item.Assignment!;
         if (assignment.Rollback.ReturnTo == 0)
@@ -57,8 +57,8 @@ internal static class DataGates
             return true;
         }
 
-        var error = DataReturns.Obstacle(draft.Input.State, assignment, draft.Input.StandbyOf(assignment));
-        if (error is null && DataReturns.LastFailure(draft.Input.State, item.Component, assignment) is { } job)
+        var error = DataRollbackScheduler.Obstacle(draft.Input.State, assignment, draft.Input.StandbyOf(assignment));
+        if (error is null && DataRollbackScheduler.LastFailure(draft.Input.State, item.Component, assignment) is { } job)
         {
             error = $"job {job.Id} did not finish ({job.Message}) and is retried every 10 minutes";
         }
@@ -66,7 +66,7 @@ internal static class DataGates
         var reason = $"its data is newer than version {assignment.Rollback.ReturnTo} and must be rolled back first";
         var advice = $"'pryvd backup restore {item.Instance}' uses a backup instead, and "
             + $"'pryvd component rollback {item.Component.Name} --to {item.Component.Version}' continues with the newer data";
-        draft.Wait(item, error is null ? reason : $"{reason}, but {error}. {advice}", needsPerson: error is not null);
+        draft.Wait(item, error is null ? reason : $"{reason}, but {error}. {advice}", needsOperator: error is not null);
         return false;
     }
 
@@ -82,19 +82,19 @@ internal static class DataGates
         if (assignment.Standby is not { } node)
         {
             // If the new version is the first to want a standby, the whole copy is made after the stop.
-            var getsStandbyLater = Standbys.EachMs(input.State.Settings, assignment.Spec) == 0 && HasStandbyCandidate(input, assignment);
+            var getsStandbyLater = Standbys.IntervalMs(input.State.Settings, assignment.Spec) == 0 && HasStandbyCandidate(input, assignment);
             return getsStandbyLater ? null : $"{reason}, and no other node has a standby of it yet";
         }
 
         var standby = input.StandbyOf(assignment);
-        if (input.State.Nodes.Find(node) is not { IsGone: false, IsSilent: false })
+        if (input.State.Nodes.Find(node) is not { IsRemoved: false, IsUnresponsive: false })
         {
             return $"{reason}, and its standby node {input.NameOf(node)} is down";
         }
 
-        if (standby is { Problem.Length: > 0 })
+        if (standby is { Error.Length: > 0 })
         {
-            return $"{reason}: {standby.Problem}";
+            return $"{reason}: {standby.Error}";
         }
 
         return DataRollbacks.AwaitsCatchUp(input.State, component, assignment, standby) ? $"{reason}; its standby is catching up" : null;
@@ -104,11 +104,11 @@ internal static class DataGates
     /// The trial of an instance that was stopped for its pre-update copy; null for any other instance. It counts as unavailable,
     /// and the update fails if no copy is made within the deadline.
     /// </summary>
-    public static Trial? TrialOf(PlanInput input, Sorted item)
+    public static Trial? TrialOf(PlanInput input, ClassifiedInstance item)
     {
         var component = item.Component;
         if (item is not { Bucket: Bucket.Start or Bucket.Wait, Assignment: { Wanted: false } assignment }
-            || !component.Spec.Updating.BringsDataBack || assignment.SpecVersion != component.Version || !component.Spec.Has(item.Instance))
+            || !component.Spec.EffectiveUpdatePolicy.RollsBackData || assignment.SpecVersion != component.Version || !component.Spec.Has(item.Instance))
         {
             return null;
         }
@@ -119,7 +119,7 @@ internal static class DataGates
             return isStarting ? new Trial(item, TrialResult.Trying, $"waits until {item.Instance} has started") : null;
         }
 
-        var isLate = input.TimeMs - input.State.PastMs(assignment.GivenMs) > component.Spec.Updating.DeadlineMs;
+        var isLate = input.TimeMs - input.State.PastMs(assignment.VersionAssignedMs) > component.Spec.EffectiveUpdatePolicy.DeadlineMs;
         return component.Update.IsTrial && (isLate || !HasStandbyCandidate(input, assignment))
             ? new Trial(item, TrialResult.Failed, $"no copy of the data of {item.Instance} could be made{Error(input, assignment)}")
             : new Trial(item, TrialResult.Trying, CopyWait(input, assignment));
@@ -135,9 +135,9 @@ internal static class DataGates
             return ": no other node is running";
         }
 
-        return input.StandbyOf(assignment) is { Problem.Length: > 0 } standby ? $": {standby.Problem}" : "";
+        return input.StandbyOf(assignment) is { Error.Length: > 0 } standby ? $": {standby.Error}" : "";
     }
 
     private static bool HasStandbyCandidate(PlanInput input, Assignment assignment) =>
-        input.State.Nodes.Living.Any(node => node.Id != assignment.Node && node.Role != NodeRole.Witness && node.State != NodeState.Dead);
+        input.State.Nodes.Active.Any(node => node.Id != assignment.Node && node.Role != NodeRole.Witness && node.State != NodeState.Dead);
 }

@@ -7,7 +7,7 @@ internal sealed class NodeClass
 {
     private readonly NodeSlot _example;
     private readonly SortedSet<NodeClass> _classes;
-    private readonly SortedSet<NodeSlot> _slots = new(MostRoomFirst.Instance);
+    private readonly SortedSet<NodeSlot> _slots = new(FreeCapacityComparer.Instance);
 
     /// <param name="example">Any node of the class.</param>
     /// <param name="classes">All classes, sorted by the free capacity of their first node. This class maintains its own position
@@ -39,16 +39,16 @@ internal sealed class NodeClass
         _classes.Add(this);
     }
 
-    public bool Meets(ComponentSpec spec) => spec.Constraints.All(demand => Tags.IsOfNode(demand) || Tags.Meets(_example, demand));
+    public bool Meets(ComponentSpec spec) => spec.Constraints.All(constraint => Tags.IsNodeNameConstraint(constraint) || Tags.Meets(_example, constraint));
 
     public string DomainOf(string key) => Tags.ValueOf(_example, key) ?? "";
 
-    public sealed class MostRoomFirst : IComparer<NodeSlot>, IComparer<NodeClass>
+    public sealed class FreeCapacityComparer : IComparer<NodeSlot>, IComparer<NodeClass>
     {
-        public static readonly MostRoomFirst Instance = new();
+        public static readonly FreeCapacityComparer Instance = new();
 
-        public int Compare(NodeSlot? x, NodeSlot? y) => Rank.CompareRoom(x!, y!);
+        public int Compare(NodeSlot? x, NodeSlot? y) => NodeRanking.CompareFreeCapacity(x!, y!);
 
-        public int Compare(NodeClass? x, NodeClass? y) => Rank.CompareRoom(x!.First, y!.First);
+        public int Compare(NodeClass? x, NodeClass? y) => NodeRanking.CompareFreeCapacity(x!.First, y!.First);
     }
 }

@@ -13,28 +13,28 @@ internal sealed class NodePool
     private readonly Dictionary<NodeId, NodeSlot> _slots = [];
     private readonly Dictionary<string, NodeClass> _classes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Sites> _sites = new(StringComparer.Ordinal);
-    private readonly SortedSet<NodeClass> _byRoom = new(NodeClass.MostRoomFirst.Instance);
+    private readonly SortedSet<NodeClass> _byFreeCapacity = new(NodeClass.FreeCapacityComparer.Instance);
     private readonly List<string> _keys;
 
-    public NodePool(PlanInput input, IReadOnlyList<Sorted> sorted)
+    public NodePool(PlanInput input, IReadOnlyList<ClassifiedInstance> sorted)
     {
         _keys = [.. KeysOf(input.Running.Components.Values)];
-        foreach (var node in input.State.Nodes.Living)
+        foreach (var node in input.State.Nodes.Active)
         {
             var view = input.View.Find(node.Id);
-            _slots[node.Id] = new NodeSlot(node, view, Tags.Merge(node, view?.Tags ?? TagSet.Empty), NodeBar.Of(node, input));
+            _slots[node.Id] = new NodeSlot(node, view, Tags.Merge(node, view?.Tags ?? TagSet.Empty), NodeEligibility.FindObstacle(node, input));
         }
 
-        JoinMachines();
+        GroupLocalNodes();
         foreach (var item in sorted)
         {
-            if (item.Assignment is { } held && _slots.TryGetValue(held.Node, out var slot))
+            if (item.Assignment is { } assignment && _slots.TryGetValue(assignment.Node, out var slot))
             {
-                slot.Add(held.Instance, held.Spec.Resources, held.Ports, IsStarting(input, held));
+                slot.Add(assignment.Instance, assignment.Spec.Resources, assignment.Ports, IsStarting(input, assignment));
             }
         }
 
-        foreach (var slot in _slots.Values.Where(slot => slot.Bar is null))
+        foreach (var slot in _slots.Values.Where(slot => slot.Ineligibility is null))
         {
             ClassOf(slot).Add(slot);
         }
@@ -44,7 +44,7 @@ internal sealed class NodePool
     public IEnumerable<NodeSlot> All => _slots.Values;
 
     /// <summary>All classes, sorted by the free capacity of their first node, highest first.</summary>
-    public IReadOnlyCollection<NodeClass> ByRoom => _byRoom;
+    public IReadOnlyCollection<NodeClass> ByFreeCapacity => _byFreeCapacity;
 
     public NodeSlot? Find(NodeId node) => _slots.GetValueOrDefault(node);
 
@@ -60,14 +60,14 @@ internal sealed class NodePool
     }
 
     /// <summary>Nodes with loopback addresses must share one machine, as in `pryvd dev`.</summary>
-    private void JoinMachines()
+    private void GroupLocalNodes()
     {
         var local = _slots.Values.Where(slot => slot.Node.Host is "::1" or "localhost" || slot.Node.Host.StartsWith("127.", StringComparison.Ordinal)).ToList();
         local.ForEach(slot => slot.Machine = local);
     }
 
-    private static bool IsStarting(PlanInput input, Assignment held) =>
-        held.Wanted && (input.Running.StatusOf(held)?.State ?? InstanceState.Pending) is
+    private static bool IsStarting(PlanInput input, Assignment assignment) =>
+        assignment.Wanted && (input.Running.StatusOf(assignment)?.State ?? InstanceState.Pending) is
             InstanceState.Pending or InstanceState.Fetching or InstanceState.Preparing or InstanceState.Starting;
 
     /// <summary>Only the tags that some component uses affect the classes.</summary>
@@ -77,8 +77,8 @@ internal sealed class NodePool
         foreach (var component in components)
         {
             keys.UnionWith(component.Spec.Spread);
-            keys.UnionWith(component.Spec.StaysIn is { Length: > 0 } place ? [place] : []);
-            keys.UnionWith(component.Spec.Constraints.Where(demand => !Tags.IsOfNode(demand)).Select(demand => demand.Key));
+            keys.UnionWith(component.Spec.StaysIn is { Length: > 0 } staysIn ? [staysIn] : []);
+            keys.UnionWith(component.Spec.Constraints.Where(constraint => !Tags.IsNodeNameConstraint(constraint)).Select(constraint => constraint.Key));
         }
 
         return keys;
@@ -96,7 +96,7 @@ internal sealed class NodePool
         var name = key.ToString();
         if (!_classes.TryGetValue(name, out var found))
         {
-            _classes[name] = found = new NodeClass(slot, _byRoom);
+            _classes[name] = found = new NodeClass(slot, _byFreeCapacity);
         }
 
         return found;

@@ -5,7 +5,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>A node and its remaining capacity while a plan is being built.</summary>
-internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? bar)
+internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? ineligibility)
 {
     private const int FullShare = 1_000;
 
@@ -20,10 +20,10 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? b
     public TagSet Tags { get; } = tags;
 
     /// <summary>The reason why the node cannot take new instances, or null if it can.</summary>
-    public string? Bar { get; } = bar;
+    public string? Ineligibility { get; } = ineligibility;
 
     /// <summary>Whether the node is ineligible now, but will soon be either ready or declared dead.</summary>
-    public bool IsComing => Bar is not null
+    public bool IsInTransition => Ineligibility is not null
         && (Node.State is NodeState.Commissioning or NodeState.Unreachable || (Node is { State: NodeState.Ready, Cordoned: false, Role: not NodeRole.Witness } && Node.Has(Duty.Worker) && view is not { Score: <= 0 }));
 
     /// <summary>All nodes on the same machine, including this one. Empty if the machine has only this node.</summary>
@@ -71,15 +71,15 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? b
     }
 
     /// <summary>Describes the resource that is insufficient, or returns null if there is enough of each.</summary>
-    /// <param name="held">The resources that the instance already has on this node.</param>
-    public string? Lack(Resources wanted, Resources held)
+    /// <param name="current">The resources that the instance already has on this node.</param>
+    public string? FindShortage(Resources wanted, Resources current)
     {
-        if (wanted.CpuMillis > 0 && wanted.CpuMillis > Capacity.CpuMillis - _cpuMillis + held.CpuMillis)
+        if (wanted.CpuMillis > 0 && wanted.CpuMillis > Capacity.CpuMillis - _cpuMillis + current.CpuMillis)
         {
             return $"not enough CPU is left ({wanted.CpuMillis} thousandths of a core are needed)";
         }
 
-        return wanted.MemoryMb > 0 && wanted.MemoryMb > Capacity.MemoryMb - _memoryMb + held.MemoryMb
+        return wanted.MemoryMb > 0 && wanted.MemoryMb > Capacity.MemoryMb - _memoryMb + current.MemoryMb
             ? $"too little memory is left ({wanted.MemoryMb} MiB are needed)"
             : null;
     }

@@ -8,18 +8,18 @@ namespace Pryvd.Planning;
 internal static class Obstacle
 {
     /// <param name="parallel">Maximum number of instances that may be starting on the node, or null for no limit.</param>
-    public static string? Of(NodeSlot slot, ComponentSpec spec, InstanceId instance, int? parallel) =>
-        slot.Bar ?? OfTags(slot, spec) ?? OfRoom(slot, spec, instance, Resources.None, parallel);
+    public static string? Find(NodeSlot slot, ComponentSpec spec, InstanceId instance, int? parallel) =>
+        slot.Ineligibility ?? FindInTags(slot, spec) ?? FindInCapacity(slot, spec, instance, Resources.None, parallel);
 
-    public static string? OfTags(NodeSlot slot, ComponentSpec spec) =>
-        spec.Constraints.FirstOrDefault(demand => !Tags.Meets(slot, demand)) is { } missed ? $"its tags do not meet '{Tags.Text(missed)}'" : null;
+    public static string? FindInTags(NodeSlot slot, ComponentSpec spec) =>
+        spec.Constraints.FirstOrDefault(constraint => !Tags.Meets(slot, constraint)) is { } missed ? $"its tags do not meet '{Tags.Text(missed)}'" : null;
 
-    /// <param name="held">The resources that the instance already has on the node.</param>
-    public static string? OfRoom(NodeSlot slot, ComponentSpec spec, InstanceId instance, Resources held, int? parallel)
+    /// <param name="current">The resources that the instance already has on the node.</param>
+    public static string? FindInCapacity(NodeSlot slot, ComponentSpec spec, InstanceId instance, Resources current, int? parallel)
     {
-        if (slot.Lack(spec.Resources, held) is { } lack)
+        if (slot.FindShortage(spec.Resources, current) is { } shortage)
         {
-            return lack;
+            return shortage;
         }
 
         if (slot.HasOtherCopyOf(instance))

@@ -3,8 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>An instance for which nothing can be decided now, and the reason.</summary>
-/// <param name="NeedsPerson">Whether the wait will not end soon without an operator.</param>
-public sealed record PlanWait(InstanceId Instance, Bucket Bucket, string Reason, bool NeedsPerson = false)
+/// <param name="NeedsOperator">Whether the wait will not end soon without an operator.</param>
+public sealed record PlanWait(InstanceId Instance, Bucket Bucket, string Reason, bool NeedsOperator = false)
 {
     /// <summary>The variables that the instance waits for, or null if it waits for something else.</summary>
     public IReadOnlyList<string>? UnsetVariables { get; init; }
@@ -24,7 +24,7 @@ public sealed record Plan(IReadOnlyList<Decision> Decisions, IReadOnlyList<PlanW
     /// <summary>The cluster time of the next scheduled run, or null if there is none.</summary>
     public long? DueMs { get; init; }
 
-    public bool IsSilent => Decisions.Count == 0 && Steps.Count == 0;
+    public bool IsEmpty => Decisions.Count == 0 && Steps.Count == 0;
 }
 
 public enum UpdateAction
@@ -42,5 +42,5 @@ public enum UpdateAction
 /// <summary>A step in the update of a whole component.</summary>
 /// <param name="Component">The component's name.</param>
 /// <param name="Version">The component's current version.</param>
-/// <param name="Back">The version to roll back to, or 0 for other actions.</param>
-public sealed record UpdateStep(string Component, long Version, UpdateAction Action, string Reason, long Back = 0);
+/// <param name="RollbackVersion">The version to roll back to, or 0 for other actions.</param>
+public sealed record UpdateStep(string Component, long Version, UpdateAction Action, string Reason, long RollbackVersion = 0);

@@ -11,7 +11,7 @@ public sealed record PlanInput
 
     public required ClusterView View { get; init; }
 
-    public required LeaseBook Leases { get; init; }
+    public required LeaseTable Leases { get; init; }
 
     public required TimeSpan Now { get; init; }
 
@@ -25,55 +25,55 @@ public sealed record PlanInput
     /// </summary>
     public required long TimeMs { get; init; }
 
-    public HealthTiming Timing => HealthTiming.Of(State);
+    public HealthTiming Timing => HealthTiming.From(State);
 
     public ComponentTables Running => State.Running;
 
     /// <summary>Whether the instance's current node can no longer be running it under a lease.</summary>
-    public bool LeaseHasEnded(Assignment assignment) =>
+    public bool LeaseHasExpired(Assignment assignment) =>
         !assignment.IsLeased
-        || Leases.HasEnded(assignment.Instance, Timing, TimeSpan.FromMilliseconds(Running.Graces.GetValueOrDefault(assignment.Node)), FreshAsOf);
+        || Leases.HasExpired(assignment.Instance, Timing, TimeSpan.FromMilliseconds(Running.Graces.GetValueOrDefault(assignment.Node)), FreshAsOf);
 
     public bool IsStopped(Assignment assignment) => View.IsStopped(assignment, Running.StatusOf(assignment));
 
     /// <summary>
     /// Returns the position that the replica last reported in its current role, or null if it has reported none.
     /// </summary>
-    public Position? PositionOf(Assignment copy) =>
-        View.Find(copy.Node)?.Positions.GetValueOrDefault(copy.Instance) is { } told && copy.Covers(told.Generation) ? told : null;
+    public ReplicaPosition? PositionOf(Assignment copy) =>
+        View.Find(copy.Node)?.Positions.GetValueOrDefault(copy.Instance) is { } reported && copy.Covers(reported.Generation) ? reported : null;
 
     /// <summary>Returns the restarts that the instance's node reports, or null if there were none.</summary>
-    public Restarts? RestartsOf(Assignment held) => View.Find(held.Node)?.Restarts.GetValueOrDefault(held.Instance);
+    public Restarts? RestartsOf(Assignment assignment) => View.Find(assignment.Node)?.Restarts.GetValueOrDefault(assignment.Instance);
 
     /// <summary>
     /// Returns the status that the standby node reports for an instance, or null if there is no standby or no report yet.
     /// </summary>
-    public StandbyCopy? StandbyOf(Assignment held)
+    public StandbyCopy? StandbyOf(Assignment assignment)
     {
-        var copy = held.Standby is { } keeper ? ToldBy(keeper) : null;
-        if (copy is not null && copy.Term != held.History.StandbyTerm)
+        var copy = assignment.Standby is { } standbyNode ? ReportedBy(standbyNode) : null;
+        if (copy is not null && copy.Term != assignment.History.StandbyTerm)
         {
             // The node kept it in an earlier term, and other nodes have had newer copies since.
-            copy = new StandbyCopy(0, 0, copy.Problem) { Term = held.History.StandbyTerm };
+            copy = new StandbyCopy(0, 0, copy.Error) { Term = assignment.History.StandbyTerm };
         }
 
         // An instance that has since moved to its standby node has the pre-update copy on its own node, though that copy may be
         // an older one.
-        return ToldBy(held.Node)?.Kept is { } kept && !(copy?.Kept?.MomentMs >= kept.MomentMs) ? (copy ?? new StandbyCopy(0, 0, "")) with { Kept = kept } : copy;
+        return ReportedBy(assignment.Node)?.PreUpdate is { } preUpdate && !(copy?.PreUpdate?.SnapshotTimeMs >= preUpdate.SnapshotTimeMs) ? (copy ?? new StandbyCopy(0, 0, "")) with { PreUpdate = preUpdate } : copy;
 
-        StandbyCopy? ToldBy(NodeId node) => View.Find(node)?.Standbys.GetValueOrDefault(held.Instance);
+        StandbyCopy? ReportedBy(NodeId node) => View.Find(node)?.Standbys.GetValueOrDefault(assignment.Instance);
     }
 
     /// <summary>Returns the position from the replica's previous report, provided that it had the same role then.</summary>
-    public Position? FormerPositionOf(Assignment copy) =>
-        View.Find(copy.Node)?.FormerPositions.GetValueOrDefault(copy.Instance) is { } told && copy.Covers(told.Generation) ? told : PositionOf(copy);
+    public ReplicaPosition? PreviousPositionOf(Assignment copy) =>
+        View.Find(copy.Node)?.PreviousPositions.GetValueOrDefault(copy.Instance) is { } reported && copy.Covers(reported.Generation) ? reported : PositionOf(copy);
 
     /// <summary>
     /// Returns the replica's position of at least half a minute ago, or null if it is unknown or the position has been reset
     /// since.
     /// </summary>
     public long? OldPositionOf(Assignment copy) =>
-        View.Find(copy.Node)?.OldPositions?.GetValueOrDefault(copy.Instance) is { } told && copy.Covers(told.Generation) && told.Value <= PositionOf(copy)?.Value ? told.Value : null;
+        View.Find(copy.Node)?.OldPositions?.GetValueOrDefault(copy.Instance) is { } reported && copy.Covers(reported.Generation) && reported.Value <= PositionOf(copy)?.Value ? reported.Value : null;
 
     public string NameOf(NodeId node) => State.Nodes.Find(node)?.Name ?? node.Value;
 }

@@ -10,45 +10,45 @@ public static class Planner
 {
     public static Plan Plan(PlanInput input)
     {
-        var draft = new PlanDraft(input);
-        Remove(draft);
-        Stop(draft);
-        Promote(draft);
-        ReplaceFromDead(draft);
-        Place(draft);
-        Move(draft);
-        Update(draft);
-        GivenPorts.Replace(draft);
-        Restart(draft);
-        Start(draft);
-        DataGates.RecordCopies(draft);
-        Syncing.Plan(draft);
-        StandbyPlaces.Plan(draft);
-        Wait(draft);
-        return draft.Finish();
+        var builder = new PlanBuilder(input);
+        Remove(builder);
+        Stop(builder);
+        Promote(builder);
+        ReplaceFromDead(builder);
+        Place(builder);
+        Move(builder);
+        Update(builder);
+        AutoPorts.ReplaceTaken(builder);
+        Restart(builder);
+        Start(builder);
+        DataGates.RecordCopies(builder);
+        InSyncPlanner.Plan(builder);
+        StandbyPlanner.Plan(builder);
+        RecordWaits(builder);
+        return builder.Build();
     }
 
-    private static void Remove(PlanDraft draft)
+    private static void Remove(PlanBuilder builder)
     {
-        foreach (var item in draft.In(Bucket.Remove))
+        foreach (var item in builder.In(Bucket.Remove))
         {
-            draft.Decide(item, DecisionAction.Remove, item.Why);
+            builder.Decide(item, DecisionAction.Remove, item.Reason);
         }
     }
 
-    private static void Stop(PlanDraft draft)
+    private static void Stop(PlanBuilder builder)
     {
-        foreach (var item in draft.In(Bucket.Stop))
+        foreach (var item in builder.In(Bucket.Stop))
         {
-            draft.Decide(item, DecisionAction.Stop, item.Why);
+            builder.Decide(item, DecisionAction.Stop, item.Reason);
         }
     }
 
-    private static void Promote(PlanDraft draft)
+    private static void Promote(PlanBuilder builder)
     {
-        foreach (var item in draft.In(Bucket.Promote))
+        foreach (var item in builder.In(Bucket.Promote))
         {
-            draft.Promote(item);
+            builder.Promote(item);
         }
     }
 
@@ -56,67 +56,67 @@ public static class Planner
     /// Replaces all instances at once, up to the limit of concurrent starts per node. A lost rack thus takes one plan, and no
     /// surviving node is overloaded.
     /// </summary>
-    private static void ReplaceFromDead(PlanDraft draft)
+    private static void ReplaceFromDead(PlanBuilder builder)
     {
-        foreach (var item in draft.In(Bucket.ReplaceFromDead))
+        foreach (var item in builder.In(Bucket.ReplaceFromDead))
         {
-            draft.Place(item, draft.Input.State.Settings.FailoverParallel);
+            builder.Place(item, builder.Input.State.Settings.FailoverParallel);
         }
     }
 
-    private static void Place(PlanDraft draft)
+    private static void Place(PlanBuilder builder)
     {
-        EachNode.Place(draft);
-        foreach (var item in draft.In(Bucket.Place))
+        PerNodePlanner.Place(builder);
+        foreach (var item in builder.In(Bucket.Place))
         {
-            draft.Place(item, parallel: null);
+            builder.Place(item, parallel: null);
         }
     }
 
-    private static void Move(PlanDraft draft)
+    private static void Move(PlanBuilder builder)
     {
-        foreach (var component in draft.In(Bucket.Move).GroupBy(item => item.Component.Name, StringComparer.Ordinal))
+        foreach (var component in builder.In(Bucket.Move).GroupBy(item => item.Component.Name, StringComparer.Ordinal))
         {
-            Moving.MoveAll(draft, [.. component]);
+            MovePlanner.MoveAll(builder, [.. component]);
         }
     }
 
-    private static void Update(PlanDraft draft)
+    private static void Update(PlanBuilder builder)
     {
-        foreach (var component in draft.Components.Where(KeepsRoles))
+        foreach (var component in builder.Components.Where(HasNoPromotion))
         {
-            RollingUpdate.Plan(draft, [.. component]);
+            RollingUpdate.Plan(builder, [.. component]);
         }
     }
 
     /// <summary>Nothing else in a component changes while one of its replicas is taking over.</summary>
-    private static bool KeepsRoles(IEnumerable<Sorted> instances) => instances.All(item => item.Bucket != Bucket.Promote);
+    private static bool HasNoPromotion(IEnumerable<ClassifiedInstance> instances) => instances.All(item => item.Bucket != Bucket.Promote);
 
-    private static void Restart(PlanDraft draft)
+    private static void Restart(PlanBuilder builder)
     {
-        foreach (var component in draft.Components.Where(KeepsRoles))
+        foreach (var component in builder.Components.Where(HasNoPromotion))
         {
-            RollingRestart.Plan(draft, [.. component]);
+            RollingRestart.Plan(builder, [.. component]);
         }
     }
 
-    private static void Start(PlanDraft draft)
+    private static void Start(PlanBuilder builder)
     {
-        foreach (var item in draft.In(Bucket.Start).Where(item => DataGates.AllowsStart(draft, item) && !draft.AwaitsRelease(item)))
+        foreach (var item in builder.In(Bucket.Start).Where(item => DataGates.AllowsStart(builder, item) && !builder.AwaitsRelease(item)))
         {
-            draft.Decide(item, DecisionAction.Start, item.Why);
+            builder.Decide(item, DecisionAction.Start, item.Reason);
         }
     }
 
     /// <summary>A dead node may stay dead for a long time, and only an operator ends a node's maintenance.</summary>
-    private static bool NeedsPerson(PlanDraft draft, Sorted item) =>
-        item.Bucket == Bucket.Lost || (!item.ByTime && item.Assignment is { } held && draft.Input.State.Nodes.Find(held.Node) is { State: NodeState.Dead or NodeState.Maintenance });
+    private static bool NeedsOperator(PlanBuilder builder, ClassifiedInstance item) =>
+        item.Bucket == Bucket.Lost || (!item.ByTime && item.Assignment is { } assignment && builder.Input.State.Nodes.Find(assignment.Node) is { State: NodeState.Dead or NodeState.Maintenance });
 
-    private static void Wait(PlanDraft draft)
+    private static void RecordWaits(PlanBuilder builder)
     {
-        foreach (var item in draft.Sorted.Where(item => item.Bucket is Bucket.WaitForHome or Bucket.Lost or Bucket.Wait))
+        foreach (var item in builder.Instances.Where(item => item.Bucket is Bucket.WaitForHome or Bucket.Lost or Bucket.Wait))
         {
-            draft.Wait(item, item.Why, NeedsPerson(draft, item));
+            builder.Wait(item, item.Reason, NeedsOperator(builder, item));
         }
     }
 }

@@ -11,50 +11,50 @@ namespace Pryvd.Planning;
 /// </summary>
 internal static class RollingRestart
 {
-    public static void Plan(PlanDraft draft, IReadOnlyList<Sorted> instances)
+    public static void Plan(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances)
     {
-        var waiting = instances.Select(item => (Item: item, Why: Why(draft, item))).Where(one => one.Why.Length > 0)
-            .OrderBy(one => draft.Input.Running.IsWell(one.Item.Assignment!)).ThenBy(one => one.Item.Assignment!.Role == InstanceRole.Primary).ThenBy(one => one.Item.Instance).ToList();
+        var waiting = instances.Select(item => (Item: item, Why: RestartReason(builder, item))).Where(entry => entry.Why.Length > 0)
+            .OrderBy(entry => builder.Input.Running.IsHealthyAndCurrent(entry.Item.Assignment!)).ThenBy(entry => entry.Item.Assignment!.Role == InstanceRole.Primary).ThenBy(entry => entry.Item.Instance).ToList();
         if (waiting.Count == 0)
         {
             return;
         }
 
-        if (Gate(draft, instances) is { } closed)
+        if (FindBlocker(builder, instances) is { } blocker)
         {
-            waiting.ForEach(one => draft.Wait(one.Item with { ByTime = closed.ByTime }, $"{one.Why}; {closed.Why}"));
+            waiting.ForEach(entry => builder.Wait(entry.Item with { ByTime = blocker.ByTime }, $"{entry.Why}; {blocker.Why}"));
             return;
         }
 
-        var (next, why) = waiting[0];
-        draft.Decide(next, DecisionAction.Restart, IsAsked(next) ? why : $"{why}, and it reads it only at startup");
-        waiting.Skip(1).ToList().ForEach(one => draft.Wait(one.Item, $"{one.Why}; one instance at a time: after {next.Instance}"));
+        var (next, reason) = waiting[0];
+        builder.Decide(next, DecisionAction.Restart, IsRequested(next) ? reason : $"{reason}, and it reads it only at startup");
+        waiting.Skip(1).ToList().ForEach(entry => builder.Wait(entry.Item, $"{entry.Why}; one instance at a time: after {next.Instance}"));
     }
 
     /// <summary>
     /// Returns the reason for a restart, or an empty string if none is due. An unhealthy instance restarts only on request.
     /// </summary>
-    private static string Why(PlanDraft draft, Sorted item)
+    private static string RestartReason(PlanBuilder builder, ClassifiedInstance item)
     {
-        if (item is not { Bucket: Bucket.Keep, Assignment: { Wanted: true } held } || draft.Input.State.Nodes.Find(held.Node) is not { State: NodeState.Ready or NodeState.Draining })
+        if (item is not { Bucket: Bucket.Keep, Assignment: { Wanted: true } assignment } || builder.Input.State.Nodes.Find(assignment.Node) is not { State: NodeState.Ready or NodeState.Draining })
         {
             return "";
         }
 
-        if (IsAsked(item))
+        if (IsRequested(item))
         {
             return $"a restart of {item.Component.Name} was requested";
         }
 
-        return draft.Input.Running.IsWell(held) && draft.Input.Running.StatusOf(held)?.Note == StatusNote.RestartAwaited ? "its configuration has changed" : "";
+        return builder.Input.Running.IsHealthyAndCurrent(assignment) && builder.Input.Running.StatusOf(assignment)?.Reason == StatusReason.RestartAwaited ? "its configuration has changed" : "";
     }
 
-    private static bool IsAsked(Sorted item) => item.Assignment!.IsToRestart(item.Component);
+    private static bool IsRequested(ClassifiedInstance item) => item.Assignment!.IsRestartPending(item.Component);
 
     /// <summary>Returns what blocks the next restart and whether it only needs time, or null if nothing does.</summary>
-    private static (string Why, bool ByTime)? Gate(PlanDraft draft, IReadOnlyList<Sorted> instances)
+    private static (string Why, bool ByTime)? FindBlocker(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances)
     {
-        if (CommandVersions.Behind(draft.Input.State, CommandVersions.Second) is { } behind)
+        if (CommandVersions.FindNodeBehind(builder.Input.State, CommandVersions.Second) is { } behind)
         {
             return ($"node {behind.Name} has an older version, so restart the component manually with 'pryvd component restart'", false);
         }
@@ -64,19 +64,19 @@ internal static class RollingRestart
             return ($"it is paused; 'pryvd component resume {component.Name}' continues", false);
         }
 
-        foreach (var item in instances.Where(item => item.Assignment is { Wanted: true } held && draft.Input.State.Nodes.Find(held.Node) is { IsSilent: false, IsGone: false }))
+        foreach (var item in instances.Where(item => item.Assignment is { Wanted: true } assignment && builder.Input.State.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }))
         {
             if (item.Bucket == Bucket.Update)
             {
                 return ($"waiting until {item.Instance} is updated", false);
             }
 
-            if (!IsAsked(item) && !draft.Input.Running.IsWell(item.Assignment!))
+            if (!IsRequested(item) && !builder.Input.Running.IsHealthyAndCurrent(item.Assignment!))
             {
                 return ($"waiting until {item.Instance} is healthy", false);
             }
 
-            if (!IsAsked(item) && Trial.WhyYoung(draft, item) is { } young)
+            if (!IsRequested(item) && Trial.FindMinHealthyWait(builder, item) is { } young)
             {
                 return (young, true);
             }

@@ -35,11 +35,11 @@ internal sealed class Sites
     public static string KeyOf(ComponentSpec spec)
     {
         var key = new StringBuilder();
-        foreach (var demand in spec.Constraints.Where(demand => !Tags.IsOfNode(demand)))
+        foreach (var constraint in spec.Constraints.Where(constraint => !Tags.IsNodeNameConstraint(constraint)))
         {
             // Each field is prefixed with its length, because values may contain any character.
-            key.Append(demand.Not ? '!' : '=').Append(demand.Key.Length).Append(':').Append(demand.Key);
-            foreach (var value in demand.Values)
+            key.Append(constraint.Not ? '!' : '=').Append(constraint.Key.Length).Append(':').Append(constraint.Key);
+            foreach (var value in constraint.Values)
             {
                 key.Append('|').Append(value.Length).Append(':').Append(value);
             }

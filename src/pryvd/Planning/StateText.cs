@@ -5,7 +5,7 @@ namespace Pryvd.Planning;
 /// <summary>Names of states for use in sentences.</summary>
 internal static class StateText
 {
-    public static string Of(InstanceState state) => state switch
+    public static string Describe(InstanceState state) => state switch
     {
         InstanceState.CrashLoop => "in a crash loop",
         InstanceState.Backoff => "crashing",

@@ -14,22 +14,22 @@ public static class Succession
     /// <summary>
     /// Nodes of version 0.2 do not know these records. Until all nodes do, the most up-to-date healthy replica takes over.
     /// </summary>
-    public static bool IsKnown(ClusterState state) => CommandVersions.Behind(state, CommandVersions.Third) is null;
+    public static bool IsSyncTracked(ClusterState state) => CommandVersions.FindNodeBehind(state, CommandVersions.Third) is null;
 
     /// <summary>Whether the replica is running and its node is responsive.</summary>
-    public static bool IsThere(ClusterState state, Assignment copy) =>
-        state.Nodes.Find(copy.Node) is { IsSilent: false, IsGone: false } && state.Running.IsServing(copy);
+    public static bool IsAvailable(ClusterState state, Assignment copy) =>
+        state.Nodes.Find(copy.Node) is { IsUnresponsive: false, IsRemoved: false } && state.Running.IsServing(copy);
 
     /// <summary>Returns the followers that were in sync and whose position is currently unknown.</summary>
-    public static IReadOnlyList<Assignment> Missing(ClusterState state, Assignment primary) =>
-        [.. state.Running.Assignments.CopiesOf(primary.Instance).Where(copy => copy is { Role: InstanceRole.Follower, InSync: true } && !IsThere(state, copy))];
+    public static IReadOnlyList<Assignment> UnavailableInSync(ClusterState state, Assignment primary) =>
+        [.. state.Running.Assignments.CopiesOf(primary.Instance).Where(copy => copy is { Role: InstanceRole.Follower, InSync: true } && !IsAvailable(state, copy))];
 
     /// <summary>
     /// Returns the condition of a node that may have writes that others lack. The writes are available again once the node is
     /// repaired, so they must not be discarded before that.
     /// </summary>
-    public static NodeTrouble? TroubleOf(ClusterState state, Assignment primary) =>
-        Missing(state, primary).Append(primary).Select(copy => state.Nodes.Find(copy.Node)).FirstOrDefault(node => node is { MayBeGivenUp: false })?.Trouble;
+    public static NodeCondition? FindNodeCondition(ClusterState state, Assignment primary) =>
+        UnavailableInSync(state, primary).Append(primary).Select(copy => state.Nodes.Find(copy.Node)).FirstOrDefault(node => node is { MayBeAbandoned: false })?.Condition;
 
     /// <summary>
     /// Returns the cluster time since which the takeover has been waiting for other replicas, or null if it is not waiting.
@@ -38,51 +38,51 @@ public static class Succession
         primary.AwaitingMs > 0 && state.PastMs(primary.AwaitingMs) is var since && since >= state.PastMs(state.Running.StatusOf(primary)?.SinceMs ?? 0) ? since : null;
 
     /// <summary>Returns the followers that may take over, the most up-to-date first.</summary>
-    internal static List<Sorted> Heirs(PlanInput input, Assignment primary, IEnumerable<Sorted> telling) => [.. telling
-        .Where(item => PositionOf(input, item) is not null && (!IsKnown(input.State) || item.Assignment!.InSync || HasAllOf(input, primary, item.Assignment!)))
+    internal static List<ClassifiedInstance> Successors(PlanInput input, Assignment primary, IEnumerable<ClassifiedInstance> withPositionHook) => [.. withPositionHook
+        .Where(item => PositionOf(input, item) is not null && (!IsSyncTracked(input.State) || item.Assignment!.InSync || IsCaughtUp(input, primary, item.Assignment!)))
         .OrderByDescending(item => PositionOf(input, item)).ThenBy(item => item.Instance)];
 
     /// <summary>
     /// Describes a wait that only other nodes or an operator can end, or returns null if nothing blocks the takeover.
     /// </summary>
-    internal static string? Obstacle(PlanInput input, Assignment primary, List<Sorted> telling)
+    internal static string? FindBlocker(PlanInput input, Assignment primary, List<ClassifiedInstance> withPositionHook)
     {
-        var best = telling.Where(item => PositionOf(input, item) is not null).OrderByDescending(item => PositionOf(input, item)).FirstOrDefault();
+        var best = withPositionHook.Where(item => PositionOf(input, item) is not null).OrderByDescending(item => PositionOf(input, item)).FirstOrDefault();
         if (best is null)
         {
-            return $"no other copy can take over: their position hooks fail{Command(input, primary, telling[0], "anyway")}";
+            return $"no other copy can take over: their position hooks fail{DescribeRemedy(input, primary, withPositionHook[0], "anyway")}";
         }
 
-        List<Assignment> missing = !IsKnown(input.State) ? []
-            : [.. Missing(input.State, primary), .. telling.Where(item => item.Assignment!.InSync && PositionOf(input, item) is null).Select(item => item.Assignment!)];
+        List<Assignment> missing = !IsSyncTracked(input.State) ? []
+            : [.. UnavailableInSync(input.State, primary), .. withPositionHook.Where(item => item.Assignment!.InSync && PositionOf(input, item) is null).Select(item => item.Assignment!)];
         if (missing.Count > 0)
         {
-            return $"waiting for {string.Join(" and ", missing.Select(copy => Named(input, copy)))}, because writes may be there that {best.Instance} lacks{Command(input, primary, best, "without them")}";
+            return $"waiting for {string.Join(" and ", missing.Select(copy => DescribeReplica(input, copy)))}, because writes may be there that {best.Instance} lacks{DescribeRemedy(input, primary, best, "without them")}";
         }
 
-        return Heirs(input, primary, telling).Count > 0
+        return Successors(input, primary, withPositionHook).Count > 0
             ? null
-            : $"waiting for {primary.Instance}, because {best.Instance} {Lack(input, best.Assignment!)}{Command(input, primary, best, "anyway")}";
+            : $"waiting for {primary.Instance}, because {best.Instance} {DescribeLag(input, best.Assignment!)}{DescribeRemedy(input, primary, best, "anyway")}";
     }
 
     /// <summary>
     /// Whether the follower has reached the position that the primary last reported. A component may report no position for its
     /// primary.
     /// </summary>
-    internal static bool HasAllOf(PlanInput input, Assignment primary, Assignment follower)
+    internal static bool IsCaughtUp(PlanInput input, Assignment primary, Assignment follower)
     {
-        var (there, here) = (input.FormerPositionOf(primary), input.PositionOf(follower));
-        return here is { Value: { } position } && here.Generation == follower.Generation && there is not null
-            && (there.Value is { } first ? position >= first : input.PositionOf(primary)?.Value is null && input.Running.StatusOf(primary)?.State == InstanceState.Healthy);
+        var (primaryPosition, followerPosition) = (input.PreviousPositionOf(primary), input.PositionOf(follower));
+        return followerPosition is { Value: { } position } && followerPosition.Generation == follower.Generation && primaryPosition is not null
+            && (primaryPosition.Value is { } first ? position >= first : input.PositionOf(primary)?.Value is null && input.Running.StatusOf(primary)?.State == InstanceState.Healthy);
     }
 
-    private static long? PositionOf(PlanInput input, Sorted copy) => input.PositionOf(copy.Assignment!)?.Value;
+    private static long? PositionOf(PlanInput input, ClassifiedInstance copy) => input.PositionOf(copy.Assignment!)?.Value;
 
-    private static string Named(PlanInput input, Assignment copy)
+    private static string DescribeReplica(PlanInput input, Assignment copy)
     {
         var (node, status) = (input.State.Nodes.Find(copy.Node), input.Running.StatusOf(copy));
         string state;
-        if (node is null or { IsSilent: true } or { IsGone: true })
+        if (node is null or { IsUnresponsive: true } or { IsRemoved: true })
         {
             state = node?.State.Word() ?? "gone";
         }
@@ -96,16 +96,16 @@ public static class Succession
         }
         else
         {
-            state = $"{status.State.Word()} for {Age.Of(input.TimeMs - input.State.PastMs(status.SinceMs))}";
+            state = $"{status.State.Word()} for {Age.Format(input.TimeMs - input.State.PastMs(status.SinceMs))}";
         }
 
         return $"{copy.Instance} on node {input.NameOf(copy.Node)} ({state})";
     }
 
-    private static string Lack(PlanInput input, Assignment copy) =>
-        copy.SyncMs == 0 ? "never had all of its data" : $"lacks what was written in the last {Age.Of(input.TimeMs - input.State.PastMs(copy.SyncMs))}";
+    private static string DescribeLag(PlanInput input, Assignment copy) =>
+        copy.SyncMs == 0 ? "never had all of its data" : $"lacks what was written in the last {Age.Format(input.TimeMs - input.State.PastMs(copy.SyncMs))}";
 
-    private static string Command(PlanInput input, Assignment primary, Sorted best, string how) => TroubleOf(input.State, primary) is { } trouble
-        ? $". {trouble.Text}"
+    private static string DescribeRemedy(PlanInput input, Assignment primary, ClassifiedInstance best, string how) => FindNodeCondition(input.State, primary) is { } condition
+        ? $". {condition.Text}"
         : $"; 'pryvd component switchover {best.Instance.First} --accept-loss' lets {best.Instance} take over {how}";
 }

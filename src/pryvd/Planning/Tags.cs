@@ -18,19 +18,19 @@ internal static class Tags
         _ => Duties.TagOf(slot.Node, key) ?? slot.Tags.Items.GetValueOrDefault(key),
     };
 
-    public static bool IsOfNode(TagConstraint demand) => demand.Key == Node;
+    public static bool IsNodeNameConstraint(TagConstraint constraint) => constraint.Key == Node;
 
-    public static bool Meets(NodeSlot slot, TagConstraint demand)
+    public static bool Meets(NodeSlot slot, TagConstraint constraint)
     {
-        var value = ValueOf(slot, demand.Key);
-        var isMet = value is not null && (demand.Values.Count == 0 || demand.Values.Contains(value));
-        return isMet != demand.Not;
+        var value = ValueOf(slot, constraint.Key);
+        var isMet = value is not null && (constraint.Values.Count == 0 || constraint.Values.Contains(value));
+        return isMet != constraint.Not;
     }
 
-    public static string Text(TagConstraint demand)
+    public static string Text(TagConstraint constraint)
     {
-        var what = demand.Values.Count == 0 ? demand.Key : $"{demand.Key}={string.Join("|", demand.Values)}";
-        return demand.Not ? $"not {what}" : what;
+        var what = constraint.Values.Count == 0 ? constraint.Key : $"{constraint.Key}={string.Join("|", constraint.Values)}";
+        return constraint.Not ? $"not {what}" : what;
     }
 
     /// <summary>Configured tags win over those that plugins report.</summary>

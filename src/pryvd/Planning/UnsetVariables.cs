@@ -12,11 +12,11 @@ internal static class UnsetVariables
     /// <param name="input">The input with the specs applied.</param>
     /// <param name="plan">The plan for that input, which gives each instance's node.</param>
     /// <param name="specs">The components to check.</param>
-    public static IEnumerable<PlanWait> Of(PlanInput input, Plan plan, IEnumerable<ComponentSpec> specs)
+    public static IEnumerable<PlanWait> FindWaits(PlanInput input, Plan plan, IEnumerable<ComponentSpec> specs)
     {
         foreach (var (spec, keys) in specs.Select(spec => (spec, KeysOf(spec))).Where(item => item.Item2.Count > 0))
         {
-            var nodes = input.Running.Assignments.Of(spec.Name).ToDictionary(item => item.Instance, item => item.Node);
+            var nodes = input.Running.Assignments.ForComponent(spec.Name).ToDictionary(item => item.Instance, item => item.Node);
             foreach (var decision in plan.Decisions.Where(item => item.Instance.Component == spec.Name))
             {
                 nodes[decision.Instance] = decision.Node;
@@ -26,7 +26,7 @@ internal static class UnsetVariables
             {
                 if (input.State.Nodes.Find(id) is { } node && Unset(input.State, node, spec.Name, keys) is { Count: > 0 } unset)
                 {
-                    yield return new PlanWait(instance, Bucket.Wait, $"not set for it on node {node.Name}: {string.Join(", ", unset)}; set {(unset.Count == 1 ? $"this variable with '{SecretNames.CommandFor(unset[0])}'" : $"these variables with 'pryvd var set'{(unset.Exists(SecretNames.Has) ? ", and --secret for passwords" : "")}")}") { UnsetVariables = unset };
+                    yield return new PlanWait(instance, Bucket.Wait, $"not set for it on node {node.Name}: {string.Join(", ", unset)}; set {(unset.Count == 1 ? $"this variable with '{SecretNames.CommandFor(unset[0])}'" : $"these variables with 'pryvd var set'{(unset.Exists(SecretNames.LooksSecret) ? ", and --secret for passwords" : "")}")}") { UnsetVariables = unset };
                 }
             }
         }
@@ -36,7 +36,7 @@ internal static class UnsetVariables
     public static IReadOnlyList<(string Key, IEnumerable<string> Names)> KeysOf(ComponentSpec spec) =>
     [
         .. ClusterVariables.KeysOf(spec).Select(key => (key, (IEnumerable<string>)[key])),
-        .. TemplateVariables.Of(spec).Except(ClusterVariables.KeysOf(spec)).Select(key => (key, TemplateVariables.Beginnings(key))),
+        .. TemplateVariables.RequiredBy(spec).Except(ClusterVariables.KeysOf(spec)).Select(key => (key, TemplateVariables.Prefixes(key))),
     ];
 
     private static List<string> Unset(ClusterState state, Node node, string component, IReadOnlyList<(string Key, IEnumerable<string> Names)> keys) =>

@@ -18,36 +18,36 @@ internal sealed class CallErrors(IHostApplicationLifetime lifetime, Func<Excepti
         try
         {
             var reply = await next();
-            return context.CancellationToken.IsCancellationRequested ? throw Ended(context) : reply;
+            return context.CancellationToken.IsCancellationRequested ? throw Cancelled(context) : reply;
         }
-        catch (RpcException refusal)
+        catch (RpcException rejection)
         {
-            logger.LogDebug("{Method} ended with {StatusCode}: {Detail}", context.Method, refusal.StatusCode, refusal.Status.Detail);
+            logger.LogDebug("{Method} ended with {StatusCode}: {Detail}", context.Method, rejection.StatusCode, rejection.Status.Detail);
             throw;
         }
         catch (Exception failure)
         {
-            throw Verdict(context, failure);
+            throw ToRpcException(context, failure);
         }
     }
 
-    private RpcException Verdict(ServerCallContext context, Exception failure)
+    private RpcException ToRpcException(ServerCallContext context, Exception failure)
     {
-        if (statusOf(failure) is { } known)
+        if (statusOf(failure) is { } mapped)
         {
-            return known;
+            return mapped;
         }
 
         if (context.CancellationToken.IsCancellationRequested)
         {
-            return Ended(context);
+            return Cancelled(context);
         }
 
         logger.LogError(failure, "The handler of {Method} failed", context.Method);
         return new RpcException(new Status(StatusCode.Unknown, $"The handler of {context.Method} failed; see the daemon's log for the reason."));
     }
 
-    private RpcException Ended(ServerCallContext context) => new(lifetime.ApplicationStopping.IsCancellationRequested
+    private RpcException Cancelled(ServerCallContext context) => new(lifetime.ApplicationStopping.IsCancellationRequested
         ? new Status(StatusCode.Unavailable, $"This node's daemon is stopping, so {context.Method} was cancelled; try again, or use another node.")
         : new Status(StatusCode.Cancelled, $"The caller of {context.Method} has disconnected, or its deadline has passed."));
 }

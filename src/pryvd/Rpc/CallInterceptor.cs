@@ -21,13 +21,13 @@ internal abstract class CallInterceptor : Interceptor
 
     public sealed override Task ServerStreamingServerHandler<TRequest, TResponse>(
         TRequest request, IServerStreamWriter<TResponse> responseStream, ServerCallContext context, ServerStreamingServerMethod<TRequest, TResponse> continuation) =>
-        RunAsync(context, request, () => Done(continuation(request, responseStream, context)));
+        RunAsync(context, request, () => AwaitHandlerAsync(continuation(request, responseStream, context)));
 
     public sealed override Task DuplexStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream, IServerStreamWriter<TResponse> responseStream, ServerCallContext context, DuplexStreamingServerMethod<TRequest, TResponse> continuation) =>
-        RunAsync(context, null, () => Done(continuation(requestStream, responseStream, context)));
+        RunAsync(context, null, () => AwaitHandlerAsync(continuation(requestStream, responseStream, context)));
 
-    private static async Task<bool> Done(Task handler)
+    private static async Task<bool> AwaitHandlerAsync(Task handler)
     {
         await handler;
         return true;

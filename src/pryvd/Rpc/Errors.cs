@@ -25,8 +25,8 @@ internal static class Errors
         StatusCode.FailedPrecondition,
         "This node belongs to no cluster. Create one with 'pryvd init', or join one with 'pryvd join PEER --token-file FILE'."));
 
-    public static RpcException Stopped(string problem) => new(new Status(
-        StatusCode.FailedPrecondition, $"This node has stopped: {problem}"));
+    public static RpcException Stopped(string reason) => new(new Status(
+        StatusCode.FailedPrecondition, $"This node has stopped: {reason}"));
 
     public static RpcException Invalid(string message) => new(new Status(StatusCode.InvalidArgument, message));
 

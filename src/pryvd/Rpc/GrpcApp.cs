@@ -20,16 +20,16 @@ internal static class GrpcApp
     /// <summary>Creates the builder for a gRPC server.</summary>
     /// <param name="statusOf">Maps exceptions to gRPC errors; see <see cref="CallErrors"/>.</param>
     /// <param name="maxMessageBytes">Maximum request size.</param>
-    public static WebApplicationBuilder Begin(Serilog.ILogger log, Func<Exception, RpcException?> statusOf, int maxMessageBytes)
+    public static WebApplicationBuilder CreateBuilder(Serilog.ILogger log, Func<Exception, RpcException?> statusOf, int maxMessageBytes)
     {
-        var builder = ServerApp.Begin(log);
-        builder.WebHost.ConfigureKestrel(Bound).UseSockets(sockets => sockets.UnsafePreferInlineScheduling = true);
+        var builder = ServerApp.CreateBuilder(log);
+        builder.WebHost.ConfigureKestrel(ConfigureLimits).UseSockets(sockets => sockets.UnsafePreferInlineScheduling = true);
         builder.Services.AddSingleton(statusOf).AddSingleton<CallErrors>().AddGrpc(options => options.MaxReceiveMessageSize = maxMessageBytes);
         return builder;
     }
 
     /// <summary>Builds the server. Interceptors added earlier see the same errors as callers do.</summary>
-    public static WebApplication Finish(this WebApplicationBuilder builder)
+    public static WebApplication BuildGrpcApp(this WebApplicationBuilder builder)
     {
         builder.Services.Configure<GrpcServiceOptions>(options => options.Interceptors.Add<CallErrors>());
         var app = builder.Build();
@@ -41,7 +41,7 @@ internal static class GrpcApp
     /// Disables minimum data rates and the body size limit, because streams are long-lived and often idle. Pings detect dead
     /// peers.
     /// </summary>
-    private static void Bound(KestrelServerOptions kestrel)
+    private static void ConfigureLimits(KestrelServerOptions kestrel)
     {
         kestrel.ConfigureEndpointDefaults(listen => listen.Protocols = HttpProtocols.Http2);
         kestrel.Limits.MaxRequestBodySize = null;

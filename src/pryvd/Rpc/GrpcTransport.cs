@@ -18,16 +18,16 @@ public static class GrpcTransport
     private static readonly TimeSpan PingDelay = TimeSpan.FromSeconds(10);
 
     /// <summary>Plain HTTP/2, or TLS where the address is https.</summary>
-    public static SocketsHttpHandler Tcp() => Handler((context, cancel) =>
+    public static SocketsHttpHandler Tcp() => CreateHandler((context, cancel) =>
         ConnectAsync(new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }, context.DnsEndPoint, cancel));
 
     /// <summary>HTTP/2 over a Unix socket; the host in the channel's address has no meaning.</summary>
-    public static SocketsHttpHandler UnixSocket(string path) => Handler((_, cancel) => OpenAsync(path, cancel));
+    public static SocketsHttpHandler UnixSocket(string path) => CreateHandler((_, cancel) => OpenAsync(path, cancel));
 
     /// <summary>HTTP/2 over any stream that leads to a daemon's Unix socket. There is no connect timeout.</summary>
     public static SocketsHttpHandler Over(Func<CancellationToken, ValueTask<Stream>> open)
     {
-        var handler = Handler((_, cancel) => open(cancel));
+        var handler = CreateHandler((_, cancel) => open(cancel));
         handler.ConnectTimeout = Timeout.InfiniteTimeSpan;
         return handler;
     }
@@ -52,7 +52,7 @@ public static class GrpcTransport
         return handler;
     }
 
-    private static SocketsHttpHandler Handler(Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect) => new()
+    private static SocketsHttpHandler CreateHandler(Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect) => new()
     {
         ConnectCallback = connect,
         UseProxy = false,

@@ -9,28 +9,28 @@ namespace Pryvd.Rpc;
 /// <summary>Creates and validates the ids that calls carry in their request_id field.</summary>
 internal static class RequestIds
 {
-    private const int Drawn = 64;
+    private const int IdsPerBatch = 64;
 
     [ThreadStatic]
     private static byte[]? _random;
 
     [ThreadStatic]
-    private static int _left;
+    private static int _remainingIds;
 
-    public static RequestId New(LogIndex applied) => new(Convert.ToHexStringLower(Random()), applied);
+    public static RequestId New(LogIndex applied) => new(Convert.ToHexStringLower(NextRandomBytes()), applied);
 
     /// <summary>Random bytes are fetched for many ids at once, because the call to the generator dominates the cost.</summary>
-    private static ReadOnlySpan<byte> Random()
+    private static ReadOnlySpan<byte> NextRandomBytes()
     {
         const int bytes = RequestId.Length / 2;
-        _random ??= new byte[Drawn * bytes];
-        if (_left == 0)
+        _random ??= new byte[IdsPerBatch * bytes];
+        if (_remainingIds == 0)
         {
             RandomNumberGenerator.Fill(_random);
-            _left = Drawn;
+            _remainingIds = IdsPerBatch;
         }
 
-        return _random.AsSpan(--_left * bytes, bytes);
+        return _random.AsSpan(--_remainingIds * bytes, bytes);
     }
 
     /// <summary>Assigns an id to a request that supports one and has none yet.</summary>
@@ -55,16 +55,16 @@ internal static class RequestIds
     /// <summary>Creates the command envelope for a request of <paramref name="actor"/>.</summary>
     public static CommandEnvelope Envelope(string requestId, Model.Actor actor, string cause)
     {
-        var envelope = new CommandEnvelope { Actor = ActorMessage.Of(actor), Cause = Signed(cause, actor) };
+        var envelope = new CommandEnvelope { Actor = ActorMessage.ToProto(actor), Cause = PrefixWithRemoteCaller(cause, actor) };
         if (RequestId.TryParse(requestId, out var id))
         {
-            (envelope.RequestId, envelope.RequestIndex) = (id.Digits, id.MadeAt.Value);
+            (envelope.RequestId, envelope.RequestIndex) = (id.Digits, id.CreatedAt.Value);
         }
 
         return envelope;
     }
 
     /// <summary>Prefixes the cause of a change with the HTTP caller that requested it, if there is one.</summary>
-    public static string Signed(string cause, Model.Actor actor) =>
+    public static string PrefixWithRemoteCaller(string cause, Model.Actor actor) =>
         cause.StartsWith(actor.Remote, StringComparison.Ordinal) ? cause : $"{actor.Remote}: {cause}";
 }

@@ -8,7 +8,7 @@ namespace Pryvd.Sessions;
 /// </summary>
 public sealed class ClusterClock
 {
-    private static readonly TimeSpan Memory = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxReportAge = TimeSpan.FromMinutes(1);
 
     private readonly TimeProvider _clock;
     private readonly long _started;
@@ -24,41 +24,41 @@ public sealed class ClusterClock
     {
         (_clock, _started) = (clock, clock.GetTimestamp());
         _time = new ClusterTime(appliedMs > 0 ? appliedMs : WallMs, TimeSpan.Zero);
-        Look(appliedMs);
+        Adjust(appliedMs);
     }
 
-    public long NowMs => _time.NowMs(Passed);
+    public long NowMs => _time.NowMs(Elapsed);
 
     public DateTimeOffset Now => DateTimeOffset.FromUnixTimeMilliseconds(NowMs);
 
     /// <summary>Whether the nodes' clocks differ widely from the cluster time, which has not followed them yet.</summary>
-    public bool IsApart => _time.ApartSince is not null;
+    public bool IsSkewed => _time.ApartSince is not null;
 
     /// <summary>The correct time if the cluster time is known to be far ahead of it; otherwise null.</summary>
     public long? BackToMs => _time.BackToMs;
 
     private long WallMs => Math.Max(0, _clock.GetUtcNow().ToUnixTimeMilliseconds());
 
-    private TimeSpan Passed => _clock.GetElapsedTime(_started);
+    private TimeSpan Elapsed => _clock.GetElapsedTime(_started);
 
     /// <summary>
     /// Adjusts the cluster time toward the clocks of the nodes that reported recently. The leader calls this periodically.
     /// </summary>
-    public void Look(long appliedMs)
+    public void Adjust(long appliedMs)
     {
-        var passed = Passed;
-        foreach (var silent in _others.Where(other => passed - other.Value.HeardAt > Memory))
+        var elapsed = Elapsed;
+        foreach (var expired in _others.Where(other => elapsed - other.Value.HeardAt > MaxReportAge))
         {
-            _others.TryRemove(silent);
+            _others.TryRemove(expired);
         }
 
-        var clocks = _others.Values.Select(other => other.OffsetMs + (long)passed.TotalMilliseconds).Append(WallMs);
-        _time = _time.Follow(clocks, appliedMs, passed);
+        var clocks = _others.Values.Select(other => other.OffsetMs + (long)elapsed.TotalMilliseconds).Append(WallMs);
+        _time = _time.Follow(clocks, appliedMs, elapsed);
     }
 
     /// <summary>Records the clock reading that another node reported. Used on the leader.</summary>
-    public void Heard(string node, long clockMs) => _others[node] = (clockMs - (long)Passed.TotalMilliseconds, Passed);
+    public void RecordNodeClock(string node, long clockMs) => _others[node] = (clockMs - (long)Elapsed.TotalMilliseconds, Elapsed);
 
     /// <summary>Adopts the time received from the leader.</summary>
-    public void Told(long timeMs) => _time = new ClusterTime(timeMs, Passed);
+    public void SetFromLeader(long timeMs) => _time = new ClusterTime(timeMs, Elapsed);
 }

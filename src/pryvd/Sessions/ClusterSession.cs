@@ -13,31 +13,31 @@ namespace Pryvd.Sessions;
 /// <summary>This node's participation in a cluster, as a member or an observer: its state and its connections to peers.</summary>
 public abstract class ClusterSession : IAsyncDisposable
 {
-    private static readonly TimeSpan AddressPatience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan AddressTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Creates the session.</summary>
     /// <param name="hasLog">Whether the node also stores the log entries, as members do.</param>
-    private protected ClusterSession(SessionParts parts, StateStore store, bool hasLog)
+    private protected ClusterSession(SessionContext context, StateStore store, bool hasLog)
     {
-        (Parts, Store, Faults) = (parts, store, new Faults(parts.Logger, parts.Clock));
-        Time = new ClusterClock(parts.Clock, store.Read().State.TimeMs);
-        Certificates = new PeerCertificates(parts.Identity.Authority, serial => Store.Read().IsRevoked(serial));
-        Channels = new PeerChannels(() => Identity.Certificate, Certificates, check => parts.Logger.LogWarning("A peer was refused: {Reason}", check.Reason));
+        (Context, Store, Faults) = (context, store, new FaultTracker(context.Logger, context.Clock));
+        Time = new ClusterClock(context.Clock, store.Read().State.TimeMs);
+        Certificates = new PeerCertificates(context.Identity.Authority, serial => Store.Read().IsRevoked(serial));
+        Channels = new PeerChannels(() => Identity.Certificate, Certificates, check => context.Logger.LogWarning("A peer was refused: {Reason}", check.Reason));
         Forwarding = new ForwardLinks(Channels);
         StateMachine = new StoreStateMachine(
             store,
             new AppliedTail(store.Applied, onlyWhileRead: hasLog),
-            parts.Folder.SnapshotsPath,
-            failure => parts.Logger.LogWarning("Could not create a snapshot for a peer; will retry: {Reason}", failure.Message),
-            fault => Faults.Note("a change to the cluster state (rejected on all nodes)", fault));
+            context.Folder.SnapshotsPath,
+            failure => context.Logger.LogWarning("Could not create a snapshot for a peer; will retry: {Reason}", failure.Message),
+            fault => Faults.Record("a change to the cluster state (rejected on all nodes)", fault));
         Pulls = new PullSlots();
-        Copies = new PullCopies(store, parts.Folder.SnapshotsPath);
+        Copies = new PullSnapshotCache(store, context.Folder.SnapshotsPath);
     }
 
-    public SessionParts Parts { get; }
+    public SessionContext Context { get; }
 
     /// <summary>Replaced as a whole when the certificate is renewed.</summary>
-    public NodeIdentity Identity => Parts.Identity;
+    public NodeIdentity Identity => Context.Identity;
 
     public StateStore Store { get; }
 
@@ -52,7 +52,7 @@ public abstract class ClusterSession : IAsyncDisposable
 
     public PeerNotices Notices { get; } = new();
 
-    public Faults Faults { get; }
+    public FaultTracker Faults { get; }
 
     public string NodeId => Identity.Cluster.NodeId;
 
@@ -66,7 +66,7 @@ public abstract class ClusterSession : IAsyncDisposable
     public abstract Configuration Configuration { get; }
 
     /// <summary>The leader, or null if it is unknown or is this node.</summary>
-    public abstract PeerAt? Leader { get; }
+    public abstract PeerEndpoint? Leader { get; }
 
     public abstract Term Term { get; }
 
@@ -93,7 +93,7 @@ public abstract class ClusterSession : IAsyncDisposable
     public abstract long LastStepTimestamp { get; }
 
     /// <summary>How long the pending disk write has been waiting; zero if none is pending.</summary>
-    public virtual TimeSpan DiskSilence => TimeSpan.Zero;
+    public virtual TimeSpan DiskStallTime => TimeSpan.Zero;
 
     /// <summary>Number of hops to a member: 0 for a member, null for an observer without an upstream.</summary>
     public abstract int? Depth { get; }
@@ -105,7 +105,7 @@ public abstract class ClusterSession : IAsyncDisposable
 
     internal PullSlots Pulls { get; }
 
-    internal PullCopies Copies { get; }
+    internal PullSnapshotCache Copies { get; }
 
     /// <summary>
     /// Completes when the local state includes all writes acknowledged before the call. Returns null if that cannot be confirmed
@@ -143,38 +143,38 @@ public abstract class ClusterSession : IAsyncDisposable
     internal bool IsVoter(string node) => Configuration is var configuration && configuration.All.Any(m => m.Node == node && configuration.IsVoter(m.Id));
 
     /// <summary>Records the address at which a node was seen.</summary>
-    internal virtual void Met(string node, string address)
+    internal virtual void RecordPeerAddress(string node, string address)
     {
         if (Configuration.All.FirstOrDefault(member => member.Node == node) is { } member)
         {
-            Channels.Places.Said(node, address, member.Address);
+            Channels.Addresses.RecordSelfReported(node, address, member.Address);
         }
     }
 
     /// <summary>Detects this node's address again: the source address from which it connects to the members.</summary>
-    internal Task LookAtAddressAsync()
+    internal Task RefreshAddressAsync()
     {
-        var others = Configuration is { IsEmpty: false } known ? known.All : Parts.Peers.Read();
-        return Parts.Own.LookAsync(others.Where(member => member.Node != NodeId).Select(member => Channels.Places.Of(member.Node, member.Address)[0]));
+        var others = Configuration is { IsEmpty: false } known ? known.All : Context.Peers.Read();
+        return Context.Own.RefreshAsync(others.Where(member => member.Node != NodeId).Select(member => Channels.Addresses.CandidatesFor(member.Node, member.Address)[0]));
     }
 
     /// <summary>
     /// At startup, uses the address stored in the cluster state until another one is detected. Does not wait for slow name
     /// resolution.
     /// </summary>
-    internal Task RecallAddressAsync()
+    internal Task RestoreAddressAsync()
     {
         if (Store.Read().State.Nodes.Find(new Model.NodeId(NodeId)) is { } self)
         {
-            Parts.Own.Recall(self.Address);
+            Context.Own.Restore(self.Address);
         }
 
-        return Task.WhenAny(LookAtAddressAsync(), Task.Delay(AddressPatience));
+        return Task.WhenAny(RefreshAddressAsync(), Task.Delay(AddressTimeout));
     }
 
     public async ValueTask DisposeAsync()
     {
-        Store.EndWaiting();
+        Store.StopWaitingForSpace();
         await Pulls.CloseAsync();
         await CloseAsync();
         Forwarding.Dispose();

@@ -5,7 +5,7 @@ public sealed record DataFolder(string Path, string IdentityPath)
 {
     public string LogPath => System.IO.Path.Combine(Path, "log");
 
-    /// <summary>Exists instead of the log if this node is an observer; see <see cref="Pulling.ObserverMark"/>.</summary>
+    /// <summary>Exists instead of the log if this node is an observer; see <see cref="Pulling.ObserverMarker"/>.</summary>
     public string ObserverPath => System.IO.Path.Combine(Path, "observer");
 
     /// <summary>Exists once this node knows for certain that it was removed from its cluster.</summary>
@@ -14,16 +14,16 @@ public sealed record DataFolder(string Path, string IdentityPath)
     /// <summary>How often the node has started from this disk; see <see cref="StartCount"/>.</summary>
     public string StartsPath => System.IO.Path.Combine(Path, "starts");
 
-    /// <summary>See <see cref="HomesTime"/>.</summary>
+    /// <summary>See <see cref="HomesLastUsedFile"/>.</summary>
     public string HomesTimePath => System.IO.Path.Combine(Path, "homes", ".time");
 
     public string SnapshotsPath => System.IO.Path.Combine(Path, "snapshots");
 
     public string LocalPath => System.IO.Path.Combine(Path, "local.db");
 
-    /// <summary>Addresses of peers, so that a node that lost everything else finds them; see <see cref="Peers.PeerBook"/>.</summary>
+    /// <summary>Addresses of peers, so that a node that lost everything else finds them; see <see cref="Peers.PeerAddressFile"/>.</summary>
     public string PeersPath => System.IO.Path.Combine(IdentityPath, "peers.json");
 
-    public static DataFolder Of(string path, string? identityPath) =>
+    public static DataFolder Create(string path, string? identityPath) =>
         new(path, identityPath ?? System.IO.Path.Combine(path, "identity"));
 }

@@ -29,23 +29,23 @@ public sealed class MemberSession : ClusterSession
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(10);
 
     private readonly DurableLog _log;
-    private readonly VersionRaise _raise;
+    private readonly ClusterVersionRaiser _versionRaiser;
     private readonly StateAge _age = new();
-    private long _leaderHeardAt;
-    private (MemberId Leader, Term Term) _led;
-    private bool _voted;
+    private long _lastLeaderContact;
+    private (MemberId Leader, Term Term) _leadership;
+    private bool _wasVoter;
     private long _ledSince;
     private volatile TaskCompletionSource _leaderMoved = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private MemberSession(SessionParts parts, StateStore store, DurableLog log)
-        : base(parts, store, hasLog: true)
+    private MemberSession(SessionContext context, StateStore store, DurableLog log)
+        : base(context, store, hasLog: true)
     {
         _log = log;
-        _raise = new VersionRaise(() => Store.Read().State, ReadIndexAsync, ProposeNowAsync);
+        _versionRaiser = new ClusterVersionRaiser(() => Store.Read().State, ReadIndexAsync, ProposeNowAsync);
         LogIdentity = log.Identity;
-        Transport = new PeerTransport(log.Identity, parts.Own, Channels, Notices, NameOfNode, parts.Clock, parts.Logger);
-        BegunWith = store.Read().State.Settings;
-        Runner = new ReplicaRunner(log, StateMachine, Transport, OptionsOf(BegunWith.HeartbeatMs, BegunWith.ElectionMs), Tick, NewSeed());
+        Transport = new PeerTransport(log.Identity, context.Own, Channels, Notices, NameOfNode, context.Clock, context.Logger);
+        InitialSettings = store.Read().State.Settings;
+        Runner = new ReplicaRunner(log, StateMachine, Transport, OptionsOf(InitialSettings.HeartbeatMs, InitialSettings.ElectionMs), Tick, NewSeed());
 
         // No member is promoted until the leader has distributed the cluster keys.
         Runner.SetPolicy(new AutopilotPolicy { Prepared = [] });
@@ -63,15 +63,15 @@ public sealed class MemberSession : ClusterSession
     /// <summary>
     /// The settings that the replica started with. The log may contain newer ones that had not been applied yet.
     /// </summary>
-    internal Settings BegunWith { get; }
+    internal Settings InitialSettings { get; }
 
     public override Epoch Epoch => LogIdentity.Epoch;
 
     public override Configuration Configuration => Runner?.Status.Configuration ?? Configuration.Empty;
 
-    public override PeerAt? Leader =>
+    public override PeerEndpoint? Leader =>
         Runner.Status is var status && !status.Leader.IsNone && status.Leader != status.Self && status.Configuration.Find(status.Leader) is { } leader
-            ? new PeerAt(leader.Node, leader.Address)
+            ? new PeerEndpoint(leader.Node, leader.Address)
             : null;
 
     public override Term Term => Runner.Status.Term;
@@ -105,7 +105,7 @@ public sealed class MemberSession : ClusterSession
                 return TimeSpan.Zero;
             }
 
-            var at = Volatile.Read(ref _leaderHeardAt);
+            var at = Volatile.Read(ref _lastLeaderContact);
             return at == 0 ? null : Stopwatch.GetElapsedTime(at);
         }
     }
@@ -117,10 +117,10 @@ public sealed class MemberSession : ClusterSession
             var now = Stopwatch.GetTimestamp();
             if (Leads)
             {
-                _age.Heard(Commit, Store.Applied, now);
+                _age.RecordCommit(Commit, Store.Applied, now);
             }
 
-            return _age.Of(Store.Applied, now);
+            return _age.GetAge(Store.Applied, now);
         }
     }
 
@@ -128,7 +128,7 @@ public sealed class MemberSession : ClusterSession
 
     public override long LastStepTimestamp => Runner.LastStepTimestamp;
 
-    public override TimeSpan DiskSilence => Runner.DiskSilence;
+    public override TimeSpan DiskStallTime => Runner.DiskSilence;
 
     public override int? Depth => 0;
 
@@ -137,34 +137,34 @@ public sealed class MemberSession : ClusterSession
     /// <summary>Opens the log and the state, checks that they match, and starts the session.</summary>
     /// <exception cref="SessionException">The log and the state do not match, or a peer reports that the log is from an earlier
     /// epoch.</exception>
-    public static async Task<MemberSession> StartAsync(SessionParts parts, CancellationToken stop)
+    public static async Task<MemberSession> StartAsync(SessionContext context, CancellationToken stop)
     {
-        var log = DurableLog.Open(new LibcDisk(parts.Folder.LogPath), LogOptions.Default with { KeepsSpare = true });
+        var log = DurableLog.Open(new LibcDisk(context.Folder.LogPath), LogOptions.Default with { KeepsSpare = true });
         StateStore? store = null;
-        using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(stop);
 
         // Query the peers while the state is being loaded.
-        var checking = StartCheck.RunAsync(log.Identity, MembersOf(log), parts, giveUp.Token);
+        var checking = StartCheck.RunAsync(log.Identity, MembersOf(log), context, cancellation.Token);
         try
         {
-            store = await parts.OpenStateAsync();
-            Reconcile(log, store, parts);
+            store = await context.OpenStateAsync();
+            Reconcile(log, store, context);
             if (store.Configuration.IsEmpty && !log.Base.Configuration.IsEmpty)
             {
                 // A snapshot taken before the first configuration entry must name the first member, too.
-                store.BeginWith(log.Base.Configuration);
+                store.SetInitialConfiguration(log.Base.Configuration);
             }
 
             if (await checking > log.Last)
             {
-                throw SessionException.OfOldDisk(parts.Folder, store.Read().State);
+                throw SessionException.ForOutdatedDisk(context.Folder, store.Read().State);
             }
 
-            return new MemberSession(parts, store, log);
+            return new MemberSession(context, store, log);
         }
         catch
         {
-            await giveUp.CancelAsync();
+            await cancellation.CancelAsync();
             await Task.WhenAny(checking);
             store?.Dispose();
             log.Dispose();
@@ -172,29 +172,29 @@ public sealed class MemberSession : ClusterSession
         }
     }
 
-    internal override void Met(string node, string address) => Transport.Called(node, address);
+    internal override void RecordPeerAddress(string node, string address) => Transport.OnPeerConnected(node, address);
 
     /// <summary>Handles a message from a peer. <paramref name="fromNode"/> is the node named in the peer's certificate.</summary>
     public void Receive(Message message, string fromNode)
     {
-        if (CommitToldBy(message) is { } commit && message.Term >= Runner.Status.Term)
+        if (CommitIndexFrom(message) is { } commit && message.Term >= Runner.Status.Term)
         {
             var now = Stopwatch.GetTimestamp();
-            Volatile.Write(ref _leaderHeardAt, now);
-            _age.Heard(commit, Store.Applied, now);
+            Volatile.Write(ref _lastLeaderContact, now);
+            _age.RecordCommit(commit, Store.Applied, now);
         }
 
         // A heartbeat never commits beyond what this member has acknowledged.
         if (message is Message.Heartbeat heartbeat && heartbeat.Commit > Runner.Status.Last.Index)
         {
-            Parts.Trust.Doubt();
+            Context.Trust.Doubt();
         }
 
         Runner.Receive(message);
     }
 
     /// <summary>Returns the commit index carried by a message that only leaders send, or null for other messages.</summary>
-    private static LogIndex? CommitToldBy(Message message) => message switch
+    private static LogIndex? CommitIndexFrom(Message message) => message switch
     {
         Message.Append m => m.Commit,
         Message.Heartbeat m => m.Commit,
@@ -205,11 +205,11 @@ public sealed class MemberSession : ClusterSession
     public override Task<LogIndex?> ReadIndexAsync() => Runner.ReadIndexAsync();
 
     public override Task<ProposalResult> ProposeAsync(CommandEnvelope envelope) =>
-        _raise.Concerns(envelope) ? _raise.ProposeAsync(envelope) : ProposeNowAsync(envelope);
+        _versionRaiser.AppliesTo(envelope) ? _versionRaiser.ProposeAsync(envelope) : ProposeNowAsync(envelope);
 
     private Task<ProposalResult> ProposeNowAsync(CommandEnvelope envelope)
     {
-        envelope.Version = CommandVersions.Of(envelope);
+        envelope.Version = CommandVersions.RequiredBy(envelope);
         envelope.TimeMs = Time.NowMs;
         var size = envelope.CalculateSize();
         return size > Limits.CommandBytes
@@ -223,7 +223,7 @@ public sealed class MemberSession : ClusterSession
     public override void Stop()
     {
         // The apply thread may be waiting for free disk space, which would block the shutdown.
-        Store.EndWaiting();
+        Store.StopWaitingForSpace();
         Runner.Dispose();
     }
 
@@ -254,9 +254,9 @@ public sealed class MemberSession : ClusterSession
     /// snapshot install was interrupted; this method completes the install. The state must never be older than the start of the
     /// log.
     /// </summary>
-    private static void Reconcile(DurableLog log, StateStore store, SessionParts parts)
+    private static void Reconcile(DurableLog log, StateStore store, SessionContext context)
     {
-        var isInstalled = InstalledIndex(parts.Folder) == store.Applied && store.Applied > log.Base.Position.Index;
+        var isInstalled = InstalledIndex(context.Folder) == store.Applied && store.Applied > log.Base.Position.Index;
         if (isInstalled && (store.Applied > log.Last || log.TermAt(store.Applied) != store.Position.Term))
         {
             log.Reset(new LogBase(store.Position, store.Configuration), log.HardState with { Commit = store.Applied });
@@ -265,15 +265,15 @@ public sealed class MemberSession : ClusterSession
         if (store.Applied > log.Last)
         {
             throw new SessionException(
-                $"the log in {parts.Folder.LogPath} ends at {log.Last}, but the state has applied {store.Applied}: acknowledged entries were lost. "
-                + $"Do not keep using this log: {parts.HowToRejoin}");
+                $"the log in {context.Folder.LogPath} ends at {log.Last}, but the state has applied {store.Applied}: acknowledged entries were lost. "
+                + $"Do not keep using this log: {context.HowToRejoin}");
         }
 
         if (store.Applied < log.Base.Position.Index)
         {
             throw new SessionException(
-                $"the state in {parts.Folder.Path} ends at {store.Applied}, but the log begins after {log.Base.Position.Index}: the state was lost or replaced by an old one. "
-                + $"Restore the state from the peers: {parts.HowToRejoin}");
+                $"the state in {context.Folder.Path} ends at {store.Applied}, but the log begins after {log.Base.Position.Index}: the state was lost or replaced by an old one. "
+                + $"Restore the state from the peers: {context.HowToRejoin}");
         }
     }
 
@@ -295,18 +295,18 @@ public sealed class MemberSession : ClusterSession
     /// Returns the peers recorded at join time if this member has no configuration yet, so that it can answer them.
     /// </summary>
     private IEnumerable<Member> PeersIfUnknown() =>
-        Runner.Status.Configuration.IsEmpty ? Parts.Peers.Read() : [];
+        Runner.Status.Configuration.IsEmpty ? Context.Peers.Read() : [];
 
     /// <summary>Saves the peers' addresses. A slow or full disk must not block the replica here.</summary>
     private void RememberPeers(Configuration configuration)
     {
         try
         {
-            Parts.Peers.Remember(configuration);
+            Context.Peers.Remember(configuration);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            Parts.Logger.LogWarning("Could not save the peers' addresses: {Reason}", failure.Message);
+            Context.Logger.LogWarning("Could not save the peers' addresses: {Reason}", failure.Message);
         }
     }
 
@@ -317,9 +317,9 @@ public sealed class MemberSession : ClusterSession
             Pulls.Shrink(TreeShape.Capacity(leads: true, status.Configuration.Members.Count));
         }
 
-        if (_led != (status.Leader, status.Term))
+        if (_leadership != (status.Leader, status.Term))
         {
-            _led = (status.Leader, status.Term);
+            _leadership = (status.Leader, status.Term);
             Volatile.Write(ref _ledSince, Stopwatch.GetTimestamp());
             var moved = _leaderMoved;
             _leaderMoved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -329,16 +329,16 @@ public sealed class MemberSession : ClusterSession
         if (!status.Configuration.IsEmpty && status.ConfigurationIndex <= status.Commit)
         {
             var votes = status.Configuration.IsVoter(status.Self);
-            if (_voted && !votes)
+            if (_wasVoter && !votes)
             {
                 _ = Task.Run(() => CeasedToVote?.Invoke());
             }
 
-            _voted = votes;
+            _wasVoter = votes;
             _ = Task.Run(() => RememberPeers(status.Configuration));
         }
 
-        Parts.Logger.LogInformation(
+        Context.Logger.LogInformation(
             "Raft: {Role} in term {Term}, leader {Leader}, {Voters} voters of {Members} members",
             status.Role, status.Term.Value, NameOf(status.Leader), status.Configuration.Voters.Count(), status.Configuration.Members.Count);
     }

@@ -19,13 +19,13 @@ namespace Pryvd.Sessions;
 /// </summary>
 internal static class StartCheck
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Timeout of the version check at the first start with this release.</summary>
-    private static readonly TimeSpan FirstPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan VersionCheckTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>How often a clone reports its existence to the machine that it was cloned from.</summary>
-    public static readonly TimeSpan Pace = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan ReminderInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Runs the checks.</summary>
     /// <param name="own">Identity of the log to start. It has no member id for an observer, which has no log.</param>
@@ -34,53 +34,53 @@ internal static class StartCheck
     /// <returns>The highest log index that this member has had on disk, or the maximum index if peers have seen higher start or
     /// uptime counters.</returns>
     /// <exception cref="SessionException">This node must not start.</exception>
-    public static Task<LogIndex> RunAsync(LogIdentity own, IEnumerable<Member> known, SessionParts parts, CancellationToken stop)
+    public static Task<LogIndex> RunAsync(LogIdentity own, IEnumerable<Member> known, SessionContext context, CancellationToken stop)
     {
-        var members = known.Concat(parts.Peers.Read()).Where(member => member.Address.Length > 0).DistinctBy(member => member.Node).Take(Configuration.MaxMembers + 1).ToList();
-        return Task.Run(() => AskAsync(own, members, parts, stop), stop);
+        var members = known.Concat(context.Peers.Read()).Where(member => member.Address.Length > 0).DistinctBy(member => member.Node).Take(Configuration.MaxMembers + 1).ToList();
+        return Task.Run(() => CheckWithPeersAsync(own, members, context, stop), stop);
     }
 
     /// <summary>Returns the error message for a member of an earlier epoch.</summary>
-    public static string Over(Epoch own, Epoch newest, SessionParts parts) =>
+    public static string OldEpochMessage(Epoch own, Epoch newest, SessionContext context) =>
         $"the cluster was recovered or restored without this node. The cluster is in epoch {newest}; this node's log is from epoch {own} and may contain entries that the cluster no longer has. "
-        + $"To rejoin, {parts.HowToRejoin}";
+        + $"To rejoin, {context.HowToRejoin}";
 
     /// <summary>
     /// Checks that this node is not running at any of the addresses. Answers from this daemon itself or from an earlier epoch are
     /// ignored.
     /// </summary>
     /// <exception cref="SessionException">The node is running elsewhere, so this machine is a clone.</exception>
-    public static async Task RequireAloneAsync(SessionParts parts, Epoch epoch, IEnumerable<string> addresses, CancellationToken stop)
+    public static async Task RequireAloneAsync(SessionContext context, Epoch epoch, IEnumerable<string> addresses, CancellationToken stop)
     {
-        using var channels = ChannelsOf(parts);
-        var question = PeerProtocol.StartOf(new LogIdentity(Guid.ParseExact(parts.Identity.Cluster.ClusterId, "N"), MemberId.None, epoch), parts.Run, parts.Own.Current);
-        var places = addresses.Distinct().Where(address => address != parts.Own.Current).ToList();
-        var answers = await Task.WhenAll(places.Select(place => AskAsync(channels, question, parts.Identity.Cluster.NodeId, place, stop)));
-        if (answers.FirstOrDefault(answer => answer?.Start is { Run.Length: > 0 } start && start.Run != parts.Run && start.Epoch >= epoch.Value) is { } other)
+        using var channels = CreateChannels(context);
+        var question = PeerProtocol.StartOf(new LogIdentity(Guid.ParseExact(context.Identity.Cluster.ClusterId, "N"), MemberId.None, epoch), context.RunId, context.Own.Current);
+        var otherAddresses = addresses.Distinct().Where(address => address != context.Own.Current).ToList();
+        var answers = await Task.WhenAll(otherAddresses.Select(peerAddress => QueryPeerAsync(channels, question, context.Identity.Cluster.NodeId, peerAddress, stop)));
+        if (answers.FirstOrDefault(answer => answer?.Start is { Run.Length: > 0 } start && start.Run != context.RunId && start.Epoch >= epoch.Value) is { } other)
         {
-            var place = places[Array.IndexOf(answers, other)];
+            var peerAddress = otherAddresses[Array.IndexOf(answers, other)];
             throw new SessionException(
-                $"this machine is a copy of node {parts.Identity.Cluster.NodeName}, which runs at {place}. Nothing is started here, and the disk stays as it is. "
+                $"this machine is a copy of node {context.Identity.Cluster.NodeName}, which runs at {peerAddress}. Nothing is started here, and the disk stays as it is. "
                 + "To turn this machine into a new node, run 'pryvd leave --force' here, give it another host name, and join with a new token. "
-                + "To replace the other machine instead, shut it down permanently, and then restart pryvd here.") { RunsAt = place };
+                + "To replace the other machine instead, shut it down permanently, and then restart pryvd here.") { RunsAt = peerAddress };
         }
     }
 
     /// <summary>Keeps contacting the original machine, so that its cluster can report the clone.</summary>
-    public static async Task RemindAsync(SessionParts parts, string place, Func<bool> isRefused, CancellationToken stop)
+    public static async Task RemindAsync(SessionContext context, string peerAddress, Func<bool> isRefused, CancellationToken stop)
     {
         while (isRefused())
         {
             try
             {
-                await RequireAloneAsync(parts, Epoch.First, [place], stop);
+                await RequireAloneAsync(context, Epoch.First, [peerAddress], stop);
             }
             catch (SessionException)
             {
                 // Expected: the original is still running.
             }
 
-            await Task.WhenAny(Task.Delay(Pace, stop));
+            await Task.WhenAny(Task.Delay(ReminderInterval, stop));
             if (stop.IsCancellationRequested)
             {
                 return;
@@ -88,40 +88,40 @@ internal static class StartCheck
         }
     }
 
-    private static async Task<LogIndex> AskAsync(LogIdentity own, IReadOnlyList<Member> members, SessionParts parts, CancellationToken stop)
+    private static async Task<LogIndex> CheckWithPeersAsync(LogIdentity own, IReadOnlyList<Member> members, SessionContext context, CancellationToken stop)
     {
-        var self = parts.Identity.Cluster.NodeId;
-        using var channels = ChannelsOf(parts);
-        if (parts.Counted.Starts == 0)
+        var self = context.Identity.Cluster.NodeId;
+        using var channels = CreateChannels(context);
+        if (context.Counters.Starts == 0)
         {
-            await RequireKnownAsync(channels, members.Where(member => member.Node != self), stop);
+            await RequireCompatibleAsync(channels, members.Where(member => member.Node != self), stop);
         }
 
-        var question = PeerProtocol.StartOf(own, parts.Run, parts.Own.Current);
-        var answers = (await Task.WhenAll(members.Where(member => member.Node != self).Select(member => AskAsync(channels, question, member.Node, member.Address, stop))))
+        var question = PeerProtocol.StartOf(own, context.RunId, context.Own.Current);
+        var answers = (await Task.WhenAll(members.Where(member => member.Node != self).Select(member => QueryPeerAsync(channels, question, member.Node, member.Address, stop))))
             .OfType<LinkAnswer>().ToList();
 
         // Check for a clone first: following the advice of the other errors would make this machine displace the original.
-        await RequireAloneAsync(parts, own.Epoch, members.Where(member => member.Node == self).Select(member => member.Address).Concat(answers.SelectMany(answer => answer.Start?.Addresses ?? [])), stop);
+        await RequireAloneAsync(context, own.Epoch, members.Where(member => member.Node == self).Select(member => member.Address).Concat(answers.SelectMany(answer => answer.Start?.Addresses ?? [])), stop);
         var newest = new Epoch(answers.Select(answer => answer.NewerEpoch).Append(own.Epoch.Value).Max());
         if (newest > own.Epoch && !own.Member.IsNone)
         {
-            throw new SessionException(Over(own.Epoch, newest, parts));
+            throw new SessionException(OldEpochMessage(own.Epoch, newest, context));
         }
 
-        return answers.Exists(answer => answer.Start?.Starts > parts.Counted.Starts || answer.Start?.Hours > parts.Counted.Hours) ? new LogIndex(long.MaxValue) : new LogIndex(answers.Select(answer => answer.Start?.Acknowledged ?? 0).Append(0).Max());
+        return answers.Exists(answer => answer.Start?.Starts > context.Counters.Starts || answer.Start?.Hours > context.Counters.Hours) ? new LogIndex(long.MaxValue) : new LogIndex(answers.Select(answer => answer.Start?.Acknowledged ?? 0).Append(0).Max());
     }
 
     /// <summary>Checks the versions of the peers.</summary>
     /// <exception cref="SessionException">A node runs a release that is too old to work with this one.</exception>
-    private static async Task RequireKnownAsync(PeerChannels channels, IEnumerable<Member> others, CancellationToken stop)
+    private static async Task RequireCompatibleAsync(PeerChannels channels, IEnumerable<Member> others, CancellationToken stop)
     {
         var answers = await Task.WhenAll(others.Select(async member =>
         {
             try
             {
                 return await channels.Client(member.Node, member.Address)
-                    .HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + FirstPatience, cancellationToken: stop).ResponseAsync;
+                    .HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + VersionCheckTimeout, cancellationToken: stop).ResponseAsync;
             }
             catch (RpcException)
             {
@@ -129,32 +129,32 @@ internal static class StartCheck
                 return null;
             }
         }));
-        if (answers.FirstOrDefault(answer => answer?.CommandVersion < CommandVersions.Beside) is { } older)
+        if (answers.FirstOrDefault(answer => answer?.CommandVersion < CommandVersions.MinCompatible) is { } older)
         {
-            var (oldest, present) = (CommandVersions.ReleaseOf(CommandVersions.Beside), CommandVersions.ReleaseOf(CommandVersions.Known));
+            var (oldest, present) = (CommandVersions.ReleaseOf(CommandVersions.MinCompatible), CommandVersions.ReleaseOf(CommandVersions.Known));
             throw new SessionException(
                 $"node {older.Node} runs pryvd {CommandVersions.ReleaseOf(older.CommandVersion)}, which is not compatible with {present}. Nothing was changed. "
-                + $"Install {oldest} here and on all other nodes; when all of them run it, upgrade them to {present}.") { IsForNow = true };
+                + $"Install {oldest} here and on all other nodes; when all of them run it, upgrade them to {present}.") { IsTemporary = true };
         }
     }
 
     /// <summary>
     /// Creates separate channels that connect only to the given address, even if the node has been seen at another one.
     /// </summary>
-    private static PeerChannels ChannelsOf(SessionParts parts) =>
-        new(() => parts.Identity.Certificate, new PeerCertificates(parts.Identity.Authority, _ => false), _ => { });
+    private static PeerChannels CreateChannels(SessionContext context) =>
+        new(() => context.Identity.Certificate, new PeerCertificates(context.Identity.Authority, _ => false), _ => { });
 
     /// <summary>Returns null if the peer does not answer, which does not prevent the start.</summary>
-    public static async Task<LinkAnswer?> AskAsync(
+    public static async Task<LinkAnswer?> QueryPeerAsync(
         PeerChannels channels, LinkOpening question, string node, string address, CancellationToken stop, TimeSpan? timeout = null)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(timeout ?? Patience);
+        patience.CancelAfter(timeout ?? QueryTimeout);
         try
         {
             var link = await channels.LinkAsync(node, address, PeerProtocol.Messages, patience.Token);
             await using var stream = link.Stream;
-            return await LinkQuestion.AskAsync(stream, question, patience.Token);
+            return await LinkQuery.QueryAsync(stream, question, patience.Token);
         }
         catch (Exception)
         {

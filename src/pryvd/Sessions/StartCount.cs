@@ -13,7 +13,7 @@ internal static class StartCount
     /// <summary>Returns zeros if the counters were never written.</summary>
     public static (long Starts, long Hours) Read(DataFolder folder) =>
         File.Exists(folder.StartsPath) && File.ReadAllText(folder.StartsPath).Split(' ') is [var starts, var hours]
-        && long.TryParse(starts, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && long.TryParse(hours, NumberStyles.None, CultureInfo.InvariantCulture, out var lasted) ? (count, lasted) : default;
+        && long.TryParse(starts, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && long.TryParse(hours, NumberStyles.None, CultureInfo.InvariantCulture, out var totalHours) ? (count, totalHours) : default;
 
     /// <summary>Writes the counters durably. Must happen before they are reported to other nodes.</summary>
     public static void Write(DataFolder folder, long starts, long hours) =>

@@ -10,10 +10,10 @@ namespace Pryvd.Sessions;
 public sealed class StateAge
 {
     /// <summary>Beyond this many samples the newest is overwritten, which can only overestimate the age.</summary>
-    private const int MaxMarks = 64;
+    private const int MaxSamples = 64;
 
     private readonly Lock _gate = new();
-    private readonly Queue<(LogIndex Commit, long At)> _marks = new();
+    private readonly Queue<(LogIndex Commit, long At)> _samples = new();
     private (LogIndex Commit, long At)? _newest;
     private long? _reachedAt;
 
@@ -24,42 +24,42 @@ public sealed class StateAge
     /// that the follower has.</param>
     /// <param name="applied">The locally applied index.</param>
     /// <param name="at">A <see cref="Stopwatch"/> timestamp.</param>
-    public void Heard(LogIndex commit, LogIndex applied, long at)
+    public void RecordCommit(LogIndex commit, LogIndex applied, long at)
     {
         lock (_gate)
         {
             if (_newest is { } newest)
             {
                 commit = LogIndex.Max(commit, newest.Commit);
-                if (commit > newest.Commit && _marks.Count < MaxMarks)
+                if (commit > newest.Commit && _samples.Count < MaxSamples)
                 {
-                    _marks.Enqueue(newest);
+                    _samples.Enqueue(newest);
                 }
             }
 
             _newest = (commit, at);
-            Reach(applied);
+            Advance(applied);
         }
     }
 
     /// <summary>Returns null if the age is unknown.</summary>
-    public TimeSpan? Of(LogIndex applied, long now)
+    public TimeSpan? GetAge(LogIndex applied, long now)
     {
         lock (_gate)
         {
-            Reach(applied);
+            Advance(applied);
             return _reachedAt is { } at ? Stopwatch.GetElapsedTime(at, Math.Max(at, now)) : null;
         }
     }
 
-    private void Reach(LogIndex applied)
+    private void Advance(LogIndex applied)
     {
-        while (_marks.TryPeek(out var mark) && mark.Commit <= applied)
+        while (_samples.TryPeek(out var sample) && sample.Commit <= applied)
         {
-            _reachedAt = _marks.Dequeue().At;
+            _reachedAt = _samples.Dequeue().At;
         }
 
-        if (_marks.Count == 0 && _newest is { } newest && newest.Commit <= applied)
+        if (_samples.Count == 0 && _newest is { } newest && newest.Commit <= applied)
         {
             _reachedAt = newest.At;
         }

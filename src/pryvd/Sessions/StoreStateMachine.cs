@@ -36,13 +36,13 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
     {
         (_store, Tail, _folder, _snapshotFailed, _commandFailed) = (store, tail, folder, snapshotFailed, commandFailed);
         DurableFile.CreateFolder(folder);
-        DeleteLeft(folder);
+        DeleteLeftovers(folder);
     }
 
     /// <summary>
     /// Deletes the temporary snapshots of an earlier run. Snapshots that users saved in the directory are kept.
     /// </summary>
-    internal static void DeleteLeft(string folder) => Directory.GetFiles(folder).Where(file => Copy().IsMatch(Path.GetFileName(file))).ToList().ForEach(File.Delete);
+    internal static void DeleteLeftovers(string folder) => Directory.GetFiles(folder).Where(file => TemporarySnapshotName().IsMatch(Path.GetFileName(file))).ToList().ForEach(File.Delete);
 
     public LogIndex Applied => _store.Applied;
 
@@ -95,20 +95,20 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
 
     public long? StoreChunk(SnapshotMeta snapshot, long offset, ReadOnlyMemory<byte> data)
     {
-        using var held = _gate.EnterScope();
+        using var scope = _gate.EnterScope();
         var key = (snapshot.Position, snapshot.Id, snapshot.Size);
         if (_incoming is null || key != _incomingKey)
         {
             CloseIncoming();
-            Reserve.For(() => _incoming = new FileStream(IncomingPath, FileMode.Create, FileAccess.ReadWrite, FileShare.None, bufferSize: 0));
+            DiskReserve.RetryIfFull(() => _incoming = new FileStream(IncomingPath, FileMode.Create, FileAccess.ReadWrite, FileShare.None, bufferSize: 0));
             _incomingKey = key;
         }
 
-        return offset != _incoming!.Length || data.IsEmpty || TryKeep(_incoming, offset, data.Span) ? _incoming.Length : null;
+        return offset != _incoming!.Length || data.IsEmpty || TryWrite(_incoming, offset, data.Span) ? _incoming.Length : null;
     }
 
     /// <summary>Returns false if the disk is full.</summary>
-    private static bool TryKeep(FileStream file, long offset, ReadOnlySpan<byte> data)
+    private static bool TryWrite(FileStream file, long offset, ReadOnlySpan<byte> data)
     {
         try
         {
@@ -116,7 +116,7 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
             file.Write(data);
             return true;
         }
-        catch (IOException full) when (Reserve.IsFull(full.HResult))
+        catch (IOException full) when (DiskReserve.IsFull(full.HResult))
         {
             file.SetLength(offset);
             return false;
@@ -143,10 +143,10 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
                 ? true
                 : throw new InvariantException($"the snapshot is at {_store.Position}, but {snapshot.Position} was announced");
         }
-        catch (SnapshotException refusal) when (refusal.InnerException is StoreException)
+        catch (SnapshotException exception) when (exception.InnerException is StoreException)
         {
             // The snapshot is intact, but this build cannot read its version. Fetching it again would not help.
-            throw new NewerCommandException(refusal.Message);
+            throw new NewerCommandException(exception.Message);
         }
         catch (SnapshotException)
         {
@@ -165,10 +165,10 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
     private string IncomingPath => Path.Combine(_folder, "incoming.db");
 
     /// <summary>
-    /// Matches temporary snapshot files, including those created by <see cref="PullCopies"/> and by the user API.
+    /// Matches temporary snapshot files, including those created by <see cref="PullSnapshotCache"/> and by the user API.
     /// </summary>
     [GeneratedRegex(@"^((outgoing|pull)-[0-9a-f]+|save-[0-9a-f]{32}|incoming|received)\.db(\.tmp|-(wal|shm|journal))?$")]
-    private static partial Regex Copy();
+    private static partial Regex TemporarySnapshotName();
 
     private void CloseOutgoing()
     {
@@ -190,7 +190,7 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
 internal sealed class NewerCommandException(string message) : Exception(message)
 {
     public NewerCommandException(NewerCommand newer, ClusterState state)
-        : this($"This node {newer.Told(state)}")
+        : this($"This node {newer.Describe(state)}")
     {
     }
 }

@@ -5,27 +5,27 @@ using Pryvd.Model;
 namespace Pryvd.Sessions;
 
 /// <summary>Passes changes of the cluster's timing settings to the replica once they are applied on this node.</summary>
-/// <param name="taken">The settings that the replica started with. Entries applied since then may have changed them.</param>
+/// <param name="initial">The settings that the replica started with. Entries applied since then may have changed them.</param>
 /// <param name="read">Returns the currently applied settings.</param>
-/// <param name="take">Called when the timing has changed.</param>
-internal sealed class TimingFollower(Settings taken, Func<Settings> read, Action<ReplicaOptions> take)
+/// <param name="apply">Called when the timing has changed.</param>
+internal sealed class TimingFollower(Settings initial, Func<Settings> read, Action<ReplicaOptions> apply)
 {
-    private static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    private Settings _taken = taken;
+    private Settings _current = initial;
 
-    public static TimingFollower Of(MemberSession session) =>
-        new(session.BegunWith, () => session.Store.Read().State.Settings, options => session.Runner.SetTiming(options.Raft));
+    public static TimingFollower Create(MemberSession session) =>
+        new(session.InitialSettings, () => session.Store.Read().State.Settings, options => session.Runner.SetTiming(options.Raft));
 
-    public PeriodicTask Periodic => new("applying the election timing", Pace, () => Follow(read()));
+    public PeriodicTask Periodic => new("applying the election timing", PollInterval, () => Follow(read()));
 
     private void Follow(Settings now)
     {
-        if ((now.HeartbeatMs, now.ElectionMs) != (_taken.HeartbeatMs, _taken.ElectionMs))
+        if ((now.HeartbeatMs, now.ElectionMs) != (_current.HeartbeatMs, _current.ElectionMs))
         {
-            take(MemberSession.OptionsOf(now.HeartbeatMs, now.ElectionMs));
+            apply(MemberSession.OptionsOf(now.HeartbeatMs, now.ElectionMs));
         }
 
-        _taken = now;
+        _current = now;
     }
 }

@@ -17,7 +17,7 @@ public static class ComponentSchema
             ["$schema"] = "https://json-schema.org/draft/2020-12/schema",
             ["title"] = "Component file of pryvd",
         };
-        foreach (var (key, value) in SpecFields.Document.Schema())
+        foreach (var (key, value) in SpecFields.Document.ToJsonSchema())
         {
             schema[key] = value?.DeepClone();
         }

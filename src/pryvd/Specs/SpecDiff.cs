@@ -10,7 +10,7 @@ namespace Pryvd.Specs;
 public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldChange> Fields)
 {
     /// <summary>The changes in component file syntax, for display (<see cref="SpecChanges"/>).</summary>
-    public IReadOnlyList<FieldChange> Words { get; private init; } = [];
+    public IReadOnlyList<FieldChange> DisplayFields { get; private init; } = [];
 
     public const string New = "new";
 
@@ -19,22 +19,22 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
     public const string Unchanged = "unchanged";
 
     /// <summary>Compares a spec with a component.</summary>
-    /// <param name="present">The current component, or null if it does not exist.</param>
-    public static SpecDiff Of(Component? present, ComponentSpec spec) => OfText(present?.SpecJson, spec);
+    /// <param name="current">The current component, or null if it does not exist.</param>
+    public static SpecDiff Create(Component? current, ComponentSpec spec) => FromJson(current?.SpecJson, spec);
 
     /// <summary>Compares a spec with a serialized one.</summary>
-    /// <param name="present">The current spec as canonical JSON, or null if there is none.</param>
-    public static SpecDiff OfText(string? present, ComponentSpec spec)
+    /// <param name="current">The current spec as canonical JSON, or null if there is none.</param>
+    public static SpecDiff FromJson(string? current, ComponentSpec spec)
     {
         var after = Flat(SpecJson.Write(spec));
-        if (present is null)
+        if (current is null)
         {
             var defaults = Flat(SpecJson.Write(new ComponentSpec { Name = spec.Name, Count = 1, Command = [] }));
-            return new SpecDiff(spec.Name, New, [.. Differing(defaults, after).Select(field => field with { Old = "" })]) { Words = SpecChanges.Of(null, spec) };
+            return new SpecDiff(spec.Name, New, [.. Differing(defaults, after).Select(field => field with { Old = "" })]) { DisplayFields = SpecChanges.Compare(null, spec) };
         }
 
-        var fields = Differing(Flat(present), after).ToList();
-        return new SpecDiff(spec.Name, present == SpecJson.Write(spec) ? Unchanged : Changed, fields) { Words = SpecChanges.Of(SpecJson.Read(present), spec) };
+        var fields = Differing(Flat(current), after).ToList();
+        return new SpecDiff(spec.Name, current == SpecJson.Write(spec) ? Unchanged : Changed, fields) { DisplayFields = SpecChanges.Compare(SpecJson.Read(current), spec) };
     }
 
     private static IEnumerable<FieldChange> Differing(SortedDictionary<string, string> before, SortedDictionary<string, string> after) => before.Keys
@@ -59,9 +59,9 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
     /// <summary>Shows the spec's run-once check as `run: once`, the way it is written in the file.</summary>
     private static void ShowRun(SortedDictionary<string, string> fields)
     {
-        var parts = fields.Keys.Where(path => path.StartsWith($"checks.{RunOnce.Check.Name}.", StringComparison.Ordinal)).ToList();
-        parts.ForEach(path => fields.Remove(path));
-        if (parts.Count > 0)
+        var checkPaths = fields.Keys.Where(path => path.StartsWith($"checks.{RunOnce.Check.Name}.", StringComparison.Ordinal)).ToList();
+        checkPaths.ForEach(path => fields.Remove(path));
+        if (checkPaths.Count > 0)
         {
             fields["run"] = "\"once\"";
         }

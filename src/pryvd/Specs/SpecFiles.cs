@@ -47,14 +47,14 @@ public static class SpecFiles
     /// Lists the artifacts and images that a file references, as far as it can be parsed.
     /// <see cref="Read(IReadOnlyList{SpecFile})"/> reports the errors.
     /// </summary>
-    public static IReadOnlyList<NamedContent> Contents(string yaml) =>
+    public static IReadOnlyList<ContentReference> Contents(string yaml) =>
     [
         .. YamlTreeReader.Read("", yaml).Documents.OfType<YamlMap>()
             .Select(document => new SpecBuilder(document, NoTemplates))
             .SelectMany(builder => builder.Parts().Prepend(builder))
             .Select(builder => builder.Artifact() is var (path, format)
-                ? new NamedContent(path, format == ArtifactFormat.Image, format != ArtifactFormat.Image || SpecBuilder.IsImageFile(path), builder.Sha256) : null)
-            .OfType<NamedContent>()
+                ? new ContentReference(path, format == ArtifactFormat.Image, format != ArtifactFormat.Image || SpecBuilder.IsImageFile(path), builder.Sha256) : null)
+            .OfType<ContentReference>()
             .Distinct(),
     ];
 
@@ -72,11 +72,11 @@ public static class SpecFiles
     private static void Read(SpecFile file, List<ComponentSpec> specs, List<SpecFault> faults)
     {
         string? other = null;
-        if (UnitFiles.IsOne(file.Yaml))
+        if (UnitFiles.IsUnit(file.Yaml))
         {
             other = "a systemd unit";
         }
-        else if (Crontab.IsOne(file.Yaml))
+        else if (Crontab.IsCrontab(file.Yaml))
         {
             other = "a crontab";
         }
@@ -87,10 +87,10 @@ public static class SpecFiles
             return;
         }
 
-        var (documents, unreadable) = YamlTreeReader.Read(file.Name, file.Yaml);
-        if (unreadable is not null)
+        var (documents, syntaxFault) = YamlTreeReader.Read(file.Name, file.Yaml);
+        if (syntaxFault is not null)
         {
-            faults.Add(unreadable);
+            faults.Add(syntaxFault);
         }
 
         foreach (var document in documents)
@@ -102,7 +102,7 @@ public static class SpecFiles
 
             if (specs.Any(other => other.Name == spec.Name))
             {
-                faults.Add(Fault(file, new Places(document).Of("component"), $"component '{spec.Name}' is defined twice; give each component a unique name"));
+                faults.Add(Fault(file, new PositionIndex(document).Find("component"), $"component '{spec.Name}' is defined twice; give each component a unique name"));
             }
 
             specs.Add(spec);
@@ -117,57 +117,57 @@ public static class SpecFiles
             return null;
         }
 
-        var shapeFaults = SpecFields.Document.Judge("the document", document).ToList();
-        if (shapeFaults.Count > 0)
+        var schemaFaults = SpecFields.Document.Validate("the document", document).ToList();
+        if (schemaFaults.Count > 0)
         {
-            faults.AddRange(shapeFaults.Select(fault => Fault(file, fault.At, fault.Message)));
+            faults.AddRange(schemaFaults.Select(fault => Fault(file, fault.At, fault.Message)));
             return null;
         }
 
         var builder = new SpecBuilder((YamlMap)document, file.Templates);
-        var places = new Places(document);
-        if (Misplaced((YamlMap)document) is { } key)
+        var positions = new PositionIndex(document);
+        if (FindMisplacedKey((YamlMap)document) is { } key)
         {
             faults.Add(Fault(file, key.At, $"'{key.Value}' applies to a single program; move it into the part that it belongs to"));
             return null;
         }
 
-        var parts = builder.Parts().Select(part => Built(file, part, places, $"parts.{part.Part}.", faults)).ToList();
-        var spec = Built(file, builder, places, "", faults, parts);
-        List<SpecProblem> problems = [.. Doubled(parts), .. builder.Templates().Where(template => !file.Templates.ContainsKey(template.Path)).Select(Missing), .. SpecRules.Problems(spec), .. Never(spec), .. Unreadable(spec)];
-        faults.AddRange(problems.Select(problem => Fault(file, places.Of(problem.Path), problem.Message)));
-        return problems.Count == 0 ? spec : null;
+        var parts = builder.Parts().Select(part => Build(file, part, positions, $"parts.{part.Part}.", faults)).ToList();
+        var spec = Build(file, builder, positions, "", faults, parts);
+        List<SpecError> errors = [.. FindDuplicateHooks(parts), .. builder.Templates().Where(template => !file.Templates.ContainsKey(template.Path)).Select(MissingTemplateError), .. SpecRules.Validate(spec), .. ValidateSchedule(spec), .. ValidateTemplates(spec)];
+        faults.AddRange(errors.Select(error => Fault(file, positions.Find(error.Path), error.Message)));
+        return errors.Count == 0 ? spec : null;
     }
 
-    private static ComponentSpec Built(SpecFile file, SpecBuilder builder, Places places, string path, List<SpecFault> faults, params IReadOnlyList<ComponentSpec> parts)
+    private static ComponentSpec Build(SpecFile file, SpecBuilder builder, PositionIndex positions, string path, List<SpecFault> faults, params IReadOnlyList<ComponentSpec> parts)
     {
         if (!TryArtifact(file, builder, out var artifact, out var image, out var stopSignal, out var missing))
         {
-            faults.Add(Fault(file, places.Of(path + (artifact!.Format == ArtifactFormat.Image ? "image" : "artifact")), missing));
+            faults.Add(Fault(file, positions.Find(path + (artifact!.Format == ArtifactFormat.Image ? "image" : "artifact")), missing));
         }
 
         return builder.Build(artifact, image, stopSignal, parts);
     }
 
     /// <summary>Returns the first top-level key that belongs inside a part, if the document has parts.</summary>
-    private static YamlText? Misplaced(YamlMap document) =>
-        document.Find("parts") is null ? null : document.Entries.Select(entry => entry.Key).FirstOrDefault(key => SpecFields.OfPrograms.Contains(key.Value) || key.Value == "traffic");
+    private static YamlText? FindMisplacedKey(YamlMap document) =>
+        document.Find("parts") is null ? null : document.Entries.Select(entry => entry.Key).FirstOrDefault(key => SpecFields.ProcessKeys.Contains(key.Value) || key.Value == "traffic");
 
-    private static IEnumerable<SpecProblem> Doubled(IReadOnlyList<ComponentSpec> parts) => parts
+    private static IEnumerable<SpecError> FindDuplicateHooks(IReadOnlyList<ComponentSpec> parts) => parts
         .SelectMany(part => part.Hooks.Keys.Select(hook => (part.Name, Hook: hook)))
         .GroupBy(item => item.Hook, StringComparer.Ordinal)
         .Where(hook => hook.Count() > 1)
-        .Select(hook => new SpecProblem($"parts.{hook.Last().Name}.hooks.{hook.Key}", $"{string.Join(" and ", hook.Select(item => item.Name))} both have this hook; a component can have each hook only once"));
+        .Select(hook => new SpecError($"parts.{hook.Last().Name}.hooks.{hook.Key}", $"{string.Join(" and ", hook.Select(item => item.Name))} both have this hook; a component can have each hook only once"));
 
-    private static SpecProblem Missing((string Path, string At) template) =>
+    private static SpecError MissingTemplateError((string Path, string At) template) =>
         new(template.At, $"the template '{Clip.To(template.Path, 128)}' was not provided; put it next to the component file");
 
-    private static IEnumerable<SpecProblem> Never(ComponentSpec spec) => spec.Schedule is { } schedule && RunTimes.Problem(schedule) is { } problem ? [new SpecProblem("schedule", problem)] : [];
+    private static IEnumerable<SpecError> ValidateSchedule(ComponentSpec spec) => spec.Schedule is { } schedule && CronSchedule.Validate(schedule) is { } error ? [new SpecError("schedule", error)] : [];
 
-    private static IEnumerable<SpecProblem> Unreadable(ComponentSpec spec) => spec.Files
-        .Select((file, position) => new SpecProblem($"files[{position}].template", file.IsText ? "" : Template.Problem(file.Template)))
-        .Concat(spec.Parts.SelectMany(part => Unreadable(part).Select(problem => problem with { Path = $"parts.{part.Name}.{problem.Path}" })))
-        .Where(problem => problem.Message.Length > 0);
+    private static IEnumerable<SpecError> ValidateTemplates(ComponentSpec spec) => spec.Files
+        .Select((file, position) => new SpecError($"files[{position}].template", file.IsText ? "" : Template.FindError(file.Template)))
+        .Concat(spec.Parts.SelectMany(part => ValidateTemplates(part).Select(error => error with { Path = $"parts.{part.Name}.{error.Path}" })))
+        .Where(error => error.Message.Length > 0);
 
     private static bool TryArtifact(SpecFile file, SpecBuilder builder, out ArtifactRef? artifact, out string? image, out string stopSignal, out string missing)
     {
@@ -180,30 +180,30 @@ public static class SpecFiles
 
         // A missing artifact is reported once, and the other rules are still checked.
         var pinned = builder.Sha256;
-        var isGiven = file.Known.TryGetValue(pinned, out var facts) || (file.Artifacts.TryGetValue(path, out facts) && (pinned.Length == 0 || pinned == facts.Sha256));
+        var isProvided = file.ClusterArtifacts.TryGetValue(pinned, out var info) || (file.Artifacts.TryGetValue(path, out info) && (pinned.Length == 0 || pinned == info.Sha256));
         var isImage = format == ArtifactFormat.Image;
-        image = isImage ? facts?.ImageId ?? $"sha256:{new string('0', 64)}" : null;
-        artifact = new ArtifactRef(facts?.Sha256 ?? new string('0', 64), facts?.Size ?? 0, format, isImage ? ImageFile : path[(path.LastIndexOf('/') + 1)..]);
-        stopSignal = facts?.StopSignal ?? "";
+        image = isImage ? info?.ImageId ?? $"sha256:{new string('0', 64)}" : null;
+        artifact = new ArtifactRef(info?.Sha256 ?? new string('0', 64), info?.Size ?? 0, format, isImage ? ImageFile : path[(path.LastIndexOf('/') + 1)..]);
+        stopSignal = info?.StopSignal ?? "";
         missing = pinned.Length == 0
             ? $"the {(isImage ? "image" : "artifact")} '{Clip.To(path, 128)}' was not provided; put it next to the component file"
             : $"no component of the cluster currently has '{Clip.To(path, 128)}' with this sha256; omit sha256 to use {(isImage ? "the current image" : "the file next to the component file")}";
-        return isGiven;
+        return isProvided;
     }
 
-    private static SpecFault Fault(SpecFile file, Place at, string message) => new(file.Name, at.Line, at.Column, message);
+    private static SpecFault Fault(SpecFile file, SourcePosition at, string message) => new(file.Name, at.Line, at.Column, message);
 }
 
 /// <summary>A component file as the client sent it.</summary>
 /// <param name="Name">The file name, used in messages.</param>
 /// <param name="Artifacts">Information about each artifact that the file references, by path.</param>
-public sealed record SpecFile(string Name, string Yaml, IReadOnlyDictionary<string, ArtifactFacts> Artifacts)
+public sealed record SpecFile(string Name, string Yaml, IReadOnlyDictionary<string, ArtifactInfo> Artifacts)
 {
     /// <summary>The text of each template, by path.</summary>
     public IReadOnlyDictionary<string, string> Templates { get; init; } = new Dictionary<string, string>();
 
     /// <summary>The artifacts that the cluster's components already use, by SHA-256 hash.</summary>
-    public IReadOnlyDictionary<string, ArtifactFacts> Known { get; init; } = new Dictionary<string, ArtifactFacts>();
+    public IReadOnlyDictionary<string, ArtifactInfo> ClusterArtifacts { get; init; } = new Dictionary<string, ArtifactInfo>();
 }
 
 /// <summary>Describes the content of an artifact.</summary>
@@ -211,12 +211,12 @@ public sealed record SpecFile(string Name, string Yaml, IReadOnlyDictionary<stri
 /// <param name="Size">Size in bytes.</param>
 /// <param name="ImageId">For an image, its id in container engines.</param>
 /// <param name="StopSignal">For an image, the signal that stops its program; empty for the default.</param>
-public sealed record ArtifactFacts(string Sha256, long Size, string ImageId = "", string StopSignal = "");
+public sealed record ArtifactInfo(string Sha256, long Size, string ImageId = "", string StopSignal = "");
 
 /// <summary>An artifact or image that a component file references.</summary>
 /// <param name="IsFile">True for a path next to the file; false for an image in a container engine.</param>
 /// <param name="Sha256">The pinned content hash; empty to use the current content.</param>
-public sealed record NamedContent(string Name, bool IsImage, bool IsFile, string Sha256 = "");
+public sealed record ContentReference(string Name, bool IsImage, bool IsFile, string Sha256 = "");
 
 /// <summary>An error in a component file: what is wrong, where, and what to do. Line and column are 1-based.</summary>
 public sealed record SpecFault(string File, int Line, int Column, string Message)

@@ -9,7 +9,7 @@ public static class Template
     private static readonly Lazy<FluidParser> Parser = new(() => new FluidParser());
 
     /// <summary>Returns the template's syntax error with its line number, or an empty string if it is valid.</summary>
-    public static string Problem(string text)
+    public static string FindError(string text)
     {
         try
         {
@@ -30,6 +30,6 @@ public static class Template
     private static string Cause(string message)
     {
         var line = message.Split('\n')[0].Trim();
-        return line.LastIndexOf(" at (", StringComparison.Ordinal) is > 0 and var place ? line[..place] : line;
+        return line.LastIndexOf(" at (", StringComparison.Ordinal) is > 0 and var position ? line[..position] : line;
     }
 }

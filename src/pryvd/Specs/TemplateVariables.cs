@@ -13,7 +13,7 @@ public static class TemplateVariables
     /// Returns the keys as written in the templates. For <c>var.limits.users</c>, the variable may also be a map named
     /// <c>limits</c>.
     /// </summary>
-    public static IReadOnlyList<string> Of(ComponentSpec spec) =>
+    public static IReadOnlyList<string> RequiredBy(ComponentSpec spec) =>
     [
         .. spec.Parts.Append(spec).SelectMany(part => part.Files).Where(file => !file.IsText && file.Template.Contains("var", StringComparison.Ordinal))
             .SelectMany(file => KeysIn(file.Template)).Distinct(StringComparer.Ordinal),
@@ -22,7 +22,7 @@ public static class TemplateVariables
     /// <summary>
     /// Returns the key and its dot-separated prefixes. Templates access map entries with the same dots that keys contain.
     /// </summary>
-    public static IEnumerable<string> Beginnings(string key)
+    public static IEnumerable<string> Prefixes(string key)
     {
         for (var dot = key.Length; dot > 0; dot = key.LastIndexOf('.', dot - 1))
         {
@@ -33,7 +33,7 @@ public static class TemplateVariables
     {
         var found = new Finder();
         found.VisitTemplate(Template.Parse(text));
-        found.Needed.ExceptWith(found.Asked);
+        found.Needed.ExceptWith(found.Optional);
         return found.Needed;
     }
 
@@ -44,7 +44,7 @@ public static class TemplateVariables
         public HashSet<string> Needed { get; } = new(StringComparer.Ordinal);
 
         /// <summary>Variables whose existence the template tests.</summary>
-        public HashSet<string> Asked { get; } = new(StringComparer.Ordinal);
+        public HashSet<string> Optional { get; } = new(StringComparer.Ordinal);
 
         protected override Expression VisitMemberExpression(MemberExpression memberExpression)
         {
@@ -61,7 +61,7 @@ public static class TemplateVariables
         {
             if (containsBinaryExpression.Right is LiteralExpression { Value: StringValue key })
             {
-                Asked.Add(key.ToStringValue(Empty));
+                Optional.Add(key.ToStringValue(Empty));
             }
 
             return base.VisitContainsBinaryExpression(containsBinaryExpression);

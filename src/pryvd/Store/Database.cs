@@ -7,11 +7,11 @@ namespace Pryvd.Store;
 internal sealed class Database : IDisposable
 {
     /// <summary>SQLITE_IOERR_SHMSIZE: the index file of the write-ahead log could not grow.</summary>
-    private const int NoRoomForIndex = 10 | (19 << 8);
+    private const int ShmSizeError = 10 | (19 << 8);
 
     private readonly SqliteConnection _connection;
     private readonly List<Statement> _statements = [];
-    private readonly Dictionary<string, Statement> _kept = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Statement> _cached = new(StringComparer.Ordinal);
 
     private Database(string path, SqliteConnection connection)
     {
@@ -58,7 +58,7 @@ internal sealed class Database : IDisposable
     }
 
     /// <summary>Like <see cref="Prepare"/>, but cached by SQL text. For frequent queries.</summary>
-    public Statement PrepareKept(string sql) => _kept.TryGetValue(sql, out var statement) ? statement : _kept[sql] = Prepare(sql);
+    public Statement PrepareCached(string sql) => _cached.TryGetValue(sql, out var statement) ? statement : _cached[sql] = Prepare(sql);
 
     /// <summary>Prepares a statement that the caller must dispose.</summary>
     public Statement PrepareOnce(string sql) => new(Handle, sql);
@@ -92,7 +92,7 @@ internal sealed class Database : IDisposable
     }
 
     /// <summary>Whether a write failed because the disk is full. The transaction can be rolled back and retried later.</summary>
-    public static bool IsFull(SqliteException failure) => failure.SqliteErrorCode == raw.SQLITE_FULL || failure.SqliteExtendedErrorCode == NoRoomForIndex;
+    public static bool IsFull(SqliteException failure) => failure.SqliteErrorCode == raw.SQLITE_FULL || failure.SqliteExtendedErrorCode == ShmSizeError;
 
     /// <summary>Rolls back the open transaction, unless SQLite has already done so.</summary>
     public void RollBack()

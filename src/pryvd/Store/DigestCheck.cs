@@ -21,7 +21,7 @@ internal static class DigestCheck
             var (written, found) = (AppliedRow.Read(database).Digest, Recompute(database));
             return written == found ? true : throw new StoreException(
                 $"{path} is damaged: its rows have digest {found}, but were written with {written}. No more requests are answered from it. "
-                + $"Check the disk, then fetch the state again: {StateAnew.HowTo(Path.GetDirectoryName(path)!)}");
+                + $"Check the disk, then fetch the state again: {ResyncAdvice.HowTo(Path.GetDirectoryName(path)!)}");
         }
         finally
         {
@@ -34,7 +34,7 @@ internal static class DigestCheck
         using var rows = database.PrepareOnce($"SELECT key, value FROM {table.Name}");
         while (rows.Step())
         {
-            digest = digest.Add(RowHash.Of(table, rows.Utf8(0), rows.Utf8(1)));
+            digest = digest.Add(RowHash.Compute(table, rows.Utf8(0), rows.Utf8(1)));
         }
 
         return digest;

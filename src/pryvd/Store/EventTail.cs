@@ -9,7 +9,7 @@ namespace Pryvd.Store;
 /// </summary>
 internal readonly struct EventTail
 {
-    private const int FirstCapacity = 64;
+    private const int InitialCapacity = 64;
 
     private readonly Event[]? _items;
     private readonly int _from;
@@ -27,9 +27,9 @@ internal readonly struct EventTail
 
     public EventTail Add(Event item)
     {
-        var room = _items is null || _to == _items.Length ? Larger() : this;
-        room._items![room._to] = item;
-        return new EventTail(OnDisk, room._items, room._from, room._to + 1);
+        var target = _items is null || _to == _items.Length ? Grow() : this;
+        target._items![target._to] = item;
+        return new EventTail(OnDisk, target._items, target._from, target._to + 1);
     }
 
     /// <summary>Returns the tail without the events of entries up to <paramref name="index"/>, which are now on disk.</summary>
@@ -44,9 +44,9 @@ internal readonly struct EventTail
         return from == _to ? None(index) : new EventTail(index, _items, from, _to);
     }
 
-    private EventTail Larger()
+    private EventTail Grow()
     {
-        var items = new Event[Math.Max(FirstCapacity, Items.Length * 2)];
+        var items = new Event[Math.Max(InitialCapacity, Items.Length * 2)];
         Items.CopyTo(items);
         return new EventTail(OnDisk, items, 0, Items.Length);
     }

@@ -18,36 +18,36 @@ internal sealed class LiveDatabase : IDisposable
     private readonly CommandApplier _applier;
     private readonly List<Exception> _faults = [];
 
-    private LiveDatabase(string path, StateWriter writer, Database reader, Published published, StoreOptions options, Action<Exception> failed)
+    private LiveDatabase(string path, StateWriter writer, Database reader, PublishedState published, StoreOptions options, Action<Exception> onFailure)
     {
         (Path, _writer, _reader, Published) = (path, writer, reader, published);
-        _applier = new CommandApplier(options.KeptRequests);
-        _pending = new WriteBehind(published.StoreProgress.Position.Index, options, _writer.TryWrite, failed);
+        _applier = new CommandApplier(options.ReplyRetentionEntries);
+        _pending = new WriteBehind(published.StoreProgress.Position.Index, options, _writer.TryWrite, onFailure);
         _records = new StoredRecords(_reader, _pending, published.StoreProgress.EventCount);
     }
 
     public string Path { get; }
 
-    public Published Published { get; private set; }
+    public PublishedState Published { get; private set; }
 
     /// <summary>Opens the database.</summary>
-    /// <param name="failed">Called on the store's writer thread if rows could not be written.</param>
-    public static LiveDatabase Open(string path, StoreOptions options, Action<Exception> failed)
+    /// <param name="onFailure">Called on the store's writer thread if rows could not be written.</param>
+    public static LiveDatabase Open(string path, StoreOptions options, Action<Exception> onFailure)
     {
         var opened = new List<Database>();
         try
         {
-            var writer = Opened(opened, OpenForWriting(path));
+            var writer = Track(opened, OpenForWriting(path));
             Schema.Check(writer);
             Schema.AddTables(writer);
             var applied = AppliedRow.Read(writer);
             var published = Load(writer, applied.StoreProgress);
-            var checkpointer = Opened(opened, OpenForWriting(path));
+            var checkpointer = Track(opened, OpenForWriting(path));
             // A FULL checkpoint waits this long for readers of old pages, and blocks row writes meanwhile.
             checkpointer.Execute("PRAGMA busy_timeout = 100");
-            var reader = Opened(opened, Database.Open(path, DatabaseMode.ReadWrite));
+            var reader = Track(opened, Database.Open(path, DatabaseMode.ReadWrite));
             reader.Execute(ReadPool.Settings);
-            return new LiveDatabase(path, new StateWriter(writer, checkpointer, applied, options), reader, published, options, failed);
+            return new LiveDatabase(path, new StateWriter(writer, checkpointer, applied, options), reader, published, options, onFailure);
         }
         catch
         {
@@ -86,7 +86,7 @@ internal sealed class LiveDatabase : IDisposable
     }
 
     /// <summary>Records a Raft configuration that is not in any log entry.</summary>
-    public void BeginWith(ReadOnlyMemory<byte> configuration)
+    public void SetInitialConfiguration(ReadOnlyMemory<byte> configuration)
     {
         var progress = Published.StoreProgress with { Configuration = configuration };
         _pending.Add(null, progress);
@@ -97,10 +97,10 @@ internal sealed class LiveDatabase : IDisposable
     public bool TryFind(Table table, string key, out string? found) => _pending.TryFind(table, key, out found);
 
     /// <summary>Stops all waiting for free disk space, because the node is shutting down.</summary>
-    public void EndWaiting() => _pending.EndWaiting();
+    public void StopWaitingForSpace() => _pending.StopWaitingForSpace();
 
     /// <inheritdoc cref="WriteBehind.Flush"/>
-    public void Flush(bool isPatient = false) => _pending.Flush(isPatient);
+    public void Flush(bool waitIfDiskFull = false) => _pending.Flush(waitIfDiskFull);
 
     /// <inheritdoc cref="WriteBehind.TryFlush"/>
     public bool TryFlush() => _pending.TryFlush();
@@ -141,7 +141,7 @@ internal sealed class LiveDatabase : IDisposable
         Close();
     }
 
-    private static Database Opened(List<Database> opened, Database database)
+    private static Database Track(List<Database> opened, Database database)
     {
         opened.Add(database);
         return database;
@@ -157,10 +157,10 @@ internal sealed class LiveDatabase : IDisposable
         return database;
     }
 
-    private static Published Load(Database database, StoreProgress progress) =>
+    private static PublishedState Load(Database database, StoreProgress progress) =>
         new(StateLoader.Load(database, progress), progress, EventTail.None(progress.Position.Index));
 
-    private Published Apply(Published before, Entry entry, List<CommandReply?> replies, out NewerCommand? stopped)
+    private PublishedState Apply(PublishedState before, Entry entry, List<CommandReply?> replies, out NewerCommand? stopped)
     {
         stopped = null;
         var position = new LogPosition(entry.Index, entry.Term);
@@ -174,11 +174,11 @@ internal sealed class LiveDatabase : IDisposable
         }
 
         var command = EntryCommand.Decode(entry.Index, entry.Data.Span);
-        stopped = command.Gate();
+        stopped = command.CheckVersion();
         return stopped is null ? Apply(before, position, command, replies) : before;
     }
 
-    private Published Apply(Published before, LogPosition position, EntryCommand command, List<CommandReply?> replies)
+    private PublishedState Apply(PublishedState before, LogPosition position, EntryCommand command, List<CommandReply?> replies)
     {
         var outcome = _applier.Apply(before.State, _records, command);
         _records.Changed(outcome);
@@ -190,14 +190,14 @@ internal sealed class LiveDatabase : IDisposable
         var events = before.Events;
         for (var i = 0; i < outcome.Changes.Count; i++)
         {
-            events = outcome.Changes[i].Made is { } made ? events.Add(made) : events;
+            events = outcome.Changes[i].StoredEvent is { } made ? events.Add(made) : events;
         }
 
         var after = outcome.After;
         var progress = new StoreProgress(position, after.TimeMs, after.EventsPrunedTo, _records.EventCount, before.StoreProgress.Configuration);
         _pending.Add(outcome.Changes, progress);
         replies.Add(outcome.Reply);
-        return new Published(after, progress, events);
+        return new PublishedState(after, progress, events);
     }
 
     private void Close()

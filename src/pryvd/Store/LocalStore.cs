@@ -15,7 +15,7 @@ public sealed class LocalStore : IDisposable
 
     private const int ApplicationId = 0x7072796c;
 
-    private readonly Lock _turn = new();
+    private readonly Lock _lock = new();
     private readonly Database _database;
     private readonly Statement _get;
     private readonly Statement _put;
@@ -101,7 +101,7 @@ public sealed class LocalStore : IDisposable
 
     public void Dispose()
     {
-        lock (_turn)
+        lock (_lock)
         {
             _database.Dispose();
         }
@@ -124,7 +124,7 @@ public sealed class LocalStore : IDisposable
 
     private T Guarded<T>(Func<T> action)
     {
-        lock (_turn)
+        lock (_lock)
         {
             return Guarded(_database.Path, action);
         }
@@ -142,7 +142,7 @@ public sealed class LocalStore : IDisposable
             {
                 return action();
             }
-            catch (SqliteException failure) when (failure.SqliteErrorCode != raw.SQLITE_CANTOPEN || Reserve.Own?.GiveUp(Reserve.Urgency.Now) != true)
+            catch (SqliteException failure) when (failure.SqliteErrorCode != raw.SQLITE_CANTOPEN || DiskReserve.Current?.TryRelease(DiskReserve.Urgency.Now) != true)
             {
                 throw Failed(path, failure);
             }

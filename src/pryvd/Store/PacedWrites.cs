@@ -8,7 +8,7 @@ namespace Pryvd.Store;
 /// <summary>
 /// Flushes SQLite's pages to disk in small steps as they are written. Otherwise the kernel would write tens of megabytes at the
 /// next flush, and the Raft log's flushes, which every writer waits for, would queue behind them. On a full disk, writes get
-/// space from the <see cref="Reserve"/>.
+/// space from the <see cref="DiskReserve"/>.
 /// </summary>
 internal static unsafe class PacedWrites
 {
@@ -18,8 +18,8 @@ internal static unsafe class PacedWrites
     private const int WaitBefore = 1;
     private const int StartWriting = 2;
     private const int WaitAfter = 4;
-    private const int NoSuchCall = 38;
-    private const int InputOutput = 5;
+    private const int ErrnoNoSys = 38;
+    private const int ErrnoIo = 5;
 
     private static delegate* unmanaged[Cdecl]<int, byte*, nint, long, nint> _write;
 
@@ -27,7 +27,7 @@ internal static unsafe class PacedWrites
 
     /// <summary>The urgency of the current thread's writes.</summary>
     [ThreadStatic]
-    private static Reserve.Urgency _urgency;
+    private static DiskReserve.Urgency _urgency;
 
     [ThreadStatic]
     private static int _file;
@@ -47,7 +47,7 @@ internal static unsafe class PacedWrites
     /// <summary>
     /// Runs an action with the given urgency for this thread's writes, so that they can wait or fail on a full disk.
     /// </summary>
-    public static T With<T>(Reserve.Urgency urgency, Func<T> action)
+    public static T With<T>(DiskReserve.Urgency urgency, Func<T> action)
     {
         var before = _urgency;
         _urgency = urgency;
@@ -95,40 +95,40 @@ internal static unsafe class PacedWrites
     private static nint Write(int file, byte* bytes, nint count, long offset)
     {
         var written = _write(file, bytes, count, offset);
-        while (written < 0 && Reserve.IsFull(Marshal.GetLastSystemError()))
+        while (written < 0 && DiskReserve.IsFull(Marshal.GetLastSystemError()))
         {
-            if (!TryMakeRoom(file, offset))
+            if (!TryFreeSpace(file, offset))
             {
                 // Report an exceeded quota as a full disk. SQLite would otherwise treat it as a disk failure.
-                Marshal.SetLastSystemError(Reserve.FullDisk);
+                Marshal.SetLastSystemError(DiskReserve.FullDisk);
                 return written;
             }
 
             written = _write(file, bytes, count, offset);
         }
 
-        if (written < 0 || Pace(file, offset, written))
+        if (written < 0 || SyncIfDue(file, offset, written))
         {
             return written;
         }
 
         // Report an I/O error, never a full disk. Callers continue after a full disk, but the lost pages were already reported as
         // written.
-        Marshal.SetLastSystemError(InputOutput);
+        Marshal.SetLastSystemError(ErrnoIo);
         return -1;
     }
 
     /// <summary>Releases space from the reserve and preallocates it to the file, before other processes can take it.</summary>
-    private static bool TryMakeRoom(int file, long offset)
+    private static bool TryFreeSpace(int file, long offset)
     {
         try
         {
-            if (Reserve.Own?.GiveUp(_urgency) != true)
+            if (DiskReserve.Current?.TryRelease(_urgency) != true)
             {
                 return false;
             }
 
-            _ = Libc.Allocate(file, Libc.KeepSize, offset, Reserve.PieceBytes);
+            _ = Libc.Allocate(file, Libc.KeepSize, offset, DiskReserve.ChunkBytes);
             return true;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
@@ -137,7 +137,7 @@ internal static unsafe class PacedWrites
         }
     }
 
-    private static bool Pace(int file, long offset, long count)
+    private static bool SyncIfDue(int file, long offset, long count)
     {
         if (file != _file)
         {
@@ -153,7 +153,7 @@ internal static unsafe class PacedWrites
         var (from, length) = (_from, _to - _from);
         _file = -1;
         Interlocked.Increment(ref _steps);
-        return SyncRange(file, from, length, WaitBefore | StartWriting | WaitAfter) == 0 || Marshal.GetLastSystemError() == NoSuchCall;
+        return SyncRange(file, from, length, WaitBefore | StartWriting | WaitAfter) == 0 || Marshal.GetLastSystemError() == ErrnoNoSys;
     }
 
     [DllImport("libc", EntryPoint = "sync_file_range")]

@@ -10,7 +10,7 @@ internal sealed class PendingRows
     /// <summary>Memory overhead of a row's two arrays, in bytes.</summary>
     private const int RowOverhead = 48;
 
-    private readonly Dictionary<byte[], RowChange>[] _tables = [.. Tables.All.Select(_ => new Dictionary<byte[], RowChange>(KeyOrder.Instance))];
+    private readonly Dictionary<byte[], RowChange>[] _tables = [.. Tables.All.Select(_ => new Dictionary<byte[], RowChange>(RowKeyComparer.Instance))];
 
     /// <summary>The progress of the state including these rows; null until an entry is added.</summary>
     public StoreProgress? StoreProgress { get; private set; }
@@ -29,7 +29,7 @@ internal sealed class PendingRows
     }
 
     /// <summary>The rows of a table, by key.</summary>
-    public IReadOnlyDictionary<byte[], RowChange> Of(Table table) => _tables[table.Number];
+    public IReadOnlyDictionary<byte[], RowChange> ForTable(Table table) => _tables[table.Number];
 
     /// <summary>
     /// The first change of a key determines whether the row exists on disk. A new row that is deleted before it is written is

@@ -10,9 +10,9 @@ internal sealed class ReadPool(string firstPath) : IDisposable
 
     private const int Size = 8;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan AcquireTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly SemaphoreSlim _places = new(Size);
+    private readonly SemaphoreSlim _slots = new(Size);
     private readonly ConcurrentBag<Database> _idle = [];
     private volatile string _path = firstPath;
     private volatile bool _closed;
@@ -23,9 +23,9 @@ internal sealed class ReadPool(string firstPath) : IDisposable
     /// </summary>
     public T Use<T>(Func<Database, T> read)
     {
-        if (!_places.Wait(Patience))
+        if (!_slots.Wait(AcquireTimeout))
         {
-            throw new TimeoutException($"all {Size} connections to {_path} were busy for {Patience.TotalSeconds:0} s; try again later");
+            throw new TimeoutException($"all {Size} connections to {_path} were busy for {AcquireTimeout.TotalSeconds:0} s; try again later");
         }
 
         try
@@ -41,7 +41,7 @@ internal sealed class ReadPool(string firstPath) : IDisposable
         }
         finally
         {
-            _places.Release();
+            _slots.Release();
         }
     }
 

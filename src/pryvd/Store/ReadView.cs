@@ -18,9 +18,9 @@ public sealed class ReadView
     private const string Version = "SELECT key, value FROM var_history WHERE key = ?1";
 
     private readonly StateStore _store;
-    private readonly Published _published;
+    private readonly PublishedState _published;
 
-    internal ReadView(StateStore store, Published published)
+    internal ReadView(StateStore store, PublishedState published)
     {
         _store = store;
         _published = published;
@@ -67,8 +67,8 @@ public sealed class ReadView
     /// <summary>
     /// Returns the retained versions of a variable, newest first. Versions older than a secret version are masked.
     /// </summary>
-    /// <param name="isWhole">Disables the masking. The result must then not be shown to users.</param>
-    public IReadOnlyList<ExtraVar> VarHistory(VarName name, bool isWhole = false)
+    /// <param name="revealSecrets">Disables the masking. The result must then not be shown to users.</param>
+    public IReadOnlyList<ExtraVar> VarHistory(VarName name, bool revealSecrets = false)
     {
         if (State.Vars.FindAny(name) is not { } newest)
         {
@@ -79,15 +79,15 @@ public sealed class ReadView
         return _store.ReadRows(database =>
         {
             using var history = database.PrepareOnce(Version);
-            var room = new char[RowKey.Room];
+            var buffer = new char[RowKey.BufferLength];
             var found = new List<ExtraVar>();
             var isSecret = false;
             for (var version = newest.Version; version >= newest.OldestVersion; version--)
             {
                 // The variable may have been pruned and created again since this view, with versions starting at 1.
-                if (Find(history, VarRow.HistoryKey(name, version, room).ToString()) is { } item && item.Index <= Position.Index)
+                if (Find(history, VarRow.HistoryKey(name, version, buffer).ToString()) is { } item && item.Index <= Position.Index)
                 {
-                    found.Add(isSecret && !isWhole ? item.Concealed : item);
+                    found.Add(isSecret && !revealSecrets ? item.Concealed : item);
                     isSecret |= item.IsSecret;
                 }
             }
@@ -105,7 +105,7 @@ public sealed class ReadView
     /// </summary>
     public IReadOnlyList<ResolvedVar> Resolve(string node, string component)
     {
-        var group = State.Nodes.FindLiving(node)?.Group ?? State.Commissioned.GetValueOrDefault(node)?.Group ?? "";
+        var group = State.Nodes.FindActive(node)?.Group ?? State.Commissioned.GetValueOrDefault(node)?.Group ?? "";
         return VarResolution.Resolve(State.Vars, node, group, component, []);
     }
 
@@ -122,7 +122,7 @@ public sealed class ReadView
 
         foreach (var item in _published.Events.Items)
         {
-            if (found.Count < bound && item.Position > after && IsKept(item, subjectPrefix))
+            if (found.Count < bound && item.Position > after && IsRetainedMatch(item, subjectPrefix))
             {
                 found.Add(item);
             }
@@ -138,7 +138,7 @@ public sealed class ReadView
         var found = new List<Event>();
         for (var items = _published.Events.Items; items.Length > 0 && found.Count < bound; items = items[..^1])
         {
-            if (IsKept(items[^1], subjectPrefix))
+            if (IsRetainedMatch(items[^1], subjectPrefix))
             {
                 found.Add(items[^1]);
             }
@@ -168,7 +168,7 @@ public sealed class ReadView
 
     private bool WasSecret(ExtraVar deleted)
     {
-        var key = VarRow.HistoryKey(deleted.Name, deleted.Version - 1, new char[RowKey.Room]).ToString();
+        var key = VarRow.HistoryKey(deleted.Name, deleted.Version - 1, new char[RowKey.BufferLength]).ToString();
         var row = _store.FindRow(Tables.VarHistory, key, database =>
         {
             using var history = database.PrepareOnce(Version);
@@ -177,15 +177,15 @@ public sealed class ReadView
         return row is not null && VarRow.ReadVersion(key, row).IsSecret;
     }
 
-    private bool IsKept(Event item, string subjectPrefix) =>
+    private bool IsRetainedMatch(Event item, string subjectPrefix) =>
         item.Position > State.EventsPrunedTo && item.About.StartsWith(subjectPrefix);
 
     /// <summary>Reads the events of this state that precede those in memory.</summary>
-    private List<Event> EventsOnDisk(string order, EventPosition after, string subjectPrefix, int limit) => _store.ReadRows(database =>
+    private List<Event> EventsOnDisk(string direction, EventPosition after, string subjectPrefix, int limit) => _store.ReadRows(database =>
     {
         using var rows = database.PrepareOnce(string.Create(
             CultureInfo.InvariantCulture,
-            $"SELECT key, value FROM events WHERE key > ?1 AND key < ?2 AND (?3 = '' OR substr({Schema.EventSubject}, 1, length(?3)) = ?3) ORDER BY key {order} LIMIT {limit}"));
+            $"SELECT key, value FROM events WHERE key > ?1 AND key < ?2 AND (?3 = '' OR substr({Schema.EventSubject}, 1, length(?3)) = ?3) ORDER BY key {direction} LIMIT {limit}"));
         var end = _published.Events.Items is [var first, ..] ? first.Position : Now;
         using var history = database.PrepareOnce(Version);
         return ReadAll(

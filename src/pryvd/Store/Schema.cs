@@ -63,7 +63,7 @@ internal static class Schema
     /// Rows are stored in key order, except in the history tables. There, rows written together would land on different pages, so
     /// they are stored in insertion order with an index on the key.
     /// </summary>
-    private static string OrderOf(Table table) => table == Tables.VarHistory || table == Tables.NodeHistory ? "" : "WITHOUT ROWID";
+    private static string TableOptions(Table table) => table == Tables.VarHistory || table == Tables.NodeHistory ? "" : "WITHOUT ROWID";
 
     public static void Create(Database database)
     {
@@ -80,7 +80,7 @@ internal static class Schema
     {
         foreach (var table in Tables.All)
         {
-            database.Execute($"CREATE TABLE IF NOT EXISTS {table.Name} (key TEXT NOT NULL PRIMARY KEY, value TEXT NOT NULL) {OrderOf(table)}");
+            database.Execute($"CREATE TABLE IF NOT EXISTS {table.Name} (key TEXT NOT NULL PRIMARY KEY, value TEXT NOT NULL) {TableOptions(table)}");
         }
     }
 
@@ -94,18 +94,18 @@ internal static class Schema
         var application = database.ReadNumber("PRAGMA application_id");
         if (application != ApplicationId)
         {
-            throw new StoreException($"{database.Path} is not a state database of pryvd (its application id is {application}); put the right file there, or fetch the state again: {StateAnew.HowTo(Path.GetDirectoryName(database.Path)!)}");
+            throw new StoreException($"{database.Path} is not a state database of pryvd (its application id is {application}); put the right file there, or fetch the state again: {ResyncAdvice.HowTo(Path.GetDirectoryName(database.Path)!)}");
         }
 
         var version = database.ReadNumber("PRAGMA user_version");
         if (version > Version)
         {
-            throw Newer(database, $"its schema is {version}, this build knows {Version}");
+            throw NewerVersionError(database, $"its schema is {version}, this build knows {Version}");
         }
 
         if (version < Version)
         {
-            throw new StoreException($"{database.Path} was written by a build from before the first release: its schema is {version}, this build knows {Version}. Nothing was changed; install the build that wrote it, or fetch the state again: {StateAnew.HowTo(Path.GetDirectoryName(database.Path)!)}");
+            throw new StoreException($"{database.Path} was written by a build from before the first release: its schema is {version}, this build knows {Version}. Nothing was changed; install the build that wrote it, or fetch the state again: {ResyncAdvice.HowTo(Path.GetDirectoryName(database.Path)!)}");
         }
 
         CheckClusterVersion(database);
@@ -117,16 +117,16 @@ internal static class Schema
         var used = database.ReadNumber("SELECT json_extract(value, '$.cluster_version') FROM cluster");
         if (used > CommandVersions.Known)
         {
-            throw Newer(database, $"the cluster uses command set {used}, this build knows {CommandVersions.Known}");
+            throw NewerVersionError(database, $"the cluster uses command set {used}, this build knows {CommandVersions.Known}");
         }
     }
 
     /// <summary>
     /// Creates the error, naming the release of the newest node. Every release keeps these node fields readable.
     /// </summary>
-    private static StoreException Newer(Database database, string what)
+    private static StoreException NewerVersionError(Database database, string reason)
     {
-        var program = database.ReadText("SELECT json_extract(value, '$.version') FROM nodes ORDER BY json_extract(value, '$.command_version') DESC LIMIT 1");
-        return new StoreException($"{database.Path} was written by a newer version of pryvd: {what}. Nothing was changed; install pryvd {(program.Length > 0 ? program : "in the version of the other nodes")} or a newer one, and start again.");
+        var release = database.ReadText("SELECT json_extract(value, '$.version') FROM nodes ORDER BY json_extract(value, '$.command_version') DESC LIMIT 1");
+        return new StoreException($"{database.Path} was written by a newer version of pryvd: {reason}. Nothing was changed; install pryvd {(release.Length > 0 ? release : "in the version of the other nodes")} or a newer one, and start again.");
     }
 }

@@ -16,21 +16,21 @@ internal static class Snapshot
     /// its own connection, so writes continue. SQLite's backup API is not used because it restarts at each write and might never
     /// finish.
     /// </summary>
-    public static SnapshotInfo Save(string database, string path, CancellationToken ct)
+    public static SnapshotInfo Save(string database, string path, CancellationToken cancel)
     {
         var unfinished = path + ".tmp";
         File.Delete(unfinished);
         try
         {
-            Copy(database, unfinished, ct);
+            Copy(database, unfinished, cancel);
             DurableFile.Flush(unfinished);
             DurableFile.Rename(unfinished, path);
         }
-        catch (SqliteException failure) when (failure.SqliteErrorCode == raw.SQLITE_INTERRUPT && ct.IsCancellationRequested)
+        catch (SqliteException failure) when (failure.SqliteErrorCode == raw.SQLITE_INTERRUPT && cancel.IsCancellationRequested)
         {
-            throw new OperationCanceledException("the snapshot was cancelled", failure, ct);
+            throw new OperationCanceledException("the snapshot was cancelled", failure, cancel);
         }
-        catch (Exception failure) when (IsOfTarget(failure))
+        catch (Exception failure) when (IsTargetFailure(failure))
         {
             throw new SnapshotException($"{path}: the snapshot could not be written ({failure.Message}); free some space or choose another location", failure);
         }
@@ -49,10 +49,10 @@ internal static class Snapshot
     public static SnapshotInfo Verify(string path) => Open(path, database =>
     {
         var info = Read(database, path);
-        var problem = database.ReadText("PRAGMA integrity_check(1)");
-        if (problem != "ok")
+        var integrity = database.ReadText("PRAGMA integrity_check(1)");
+        if (integrity != "ok")
         {
-            throw new SnapshotException($"{path} is damaged: {problem}. {Advice}.");
+            throw new SnapshotException($"{path} is damaged: {integrity}. {Advice}.");
         }
 
         var digest = DigestCheck.Recompute(database).ToString();
@@ -64,18 +64,18 @@ internal static class Snapshot
     /// <summary>
     /// Whether the failure concerns writing the new file. Corruption errors concern the live state and are handled separately.
     /// </summary>
-    private static bool IsOfTarget(Exception failure) => failure is StoreException or IOException or UnauthorizedAccessException
+    private static bool IsTargetFailure(Exception failure) => failure is StoreException or IOException or UnauthorizedAccessException
         || (failure is SqliteException sqlite && sqlite.SqliteErrorCode is not (raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB));
 
-    private static void Copy(string database, string target, CancellationToken ct)
+    private static void Copy(string database, string target, CancellationToken cancel)
     {
-        ct.ThrowIfCancellationRequested();
+        cancel.ThrowIfCancellationRequested();
         using var source = Database.Open(database, DatabaseMode.ReadWrite);
         source.Execute("PRAGMA busy_timeout = 5000; PRAGMA wal_autocheckpoint = 0");
         using var copy = source.PrepareOnce("VACUUM INTO ?1");
-        using var stop = ct.Register(source.Interrupt);
+        using var stop = cancel.Register(source.Interrupt);
         copy.Bind(1, target);
-        PacedWrites.With(Reserve.Urgency.None, copy.Step);
+        PacedWrites.With(DiskReserve.Urgency.None, copy.Step);
     }
 
     private static SnapshotInfo Open(string path, Func<Database, SnapshotInfo> read)
@@ -95,9 +95,9 @@ internal static class Snapshot
         {
             throw new SnapshotException($"{path} is not a valid snapshot ({damage.Message}). {Advice}.", damage);
         }
-        catch (StoreException refusal)
+        catch (StoreException rejection)
         {
-            throw new SnapshotException(refusal.Message, refusal);
+            throw new SnapshotException(rejection.Message, rejection);
         }
     }
 

@@ -29,7 +29,7 @@ internal sealed partial class StateFolder(string folder)
     }
 
     /// <summary>Moves a verified snapshot into the folder durably, without making it current.</summary>
-    public string TakeIn(string file, LogIndex index)
+    public string MoveIn(string file, LogIndex index)
     {
         var path = PathFor(index);
         File.Move(file, path, overwrite: true);
@@ -46,7 +46,7 @@ internal sealed partial class StateFolder(string folder)
     public void RemoveOthers(string live)
     {
         var mine = new[] { live, live + "-wal", live + "-shm" };
-        var others = Directory.GetFiles(folder, "state-*").Where(file => Own().IsMatch(Path.GetFileName(file))).Append(Path.Combine(folder, CurrentName + ".tmp"))
+        var others = Directory.GetFiles(folder, "state-*").Where(file => StateFileName().IsMatch(Path.GetFileName(file))).Append(Path.Combine(folder, CurrentName + ".tmp"))
             .Where(file => File.Exists(file) && !mine.Contains(file)).ToList();
         others.ForEach(File.Delete);
         if (others.Count > 0)
@@ -57,7 +57,7 @@ internal sealed partial class StateFolder(string folder)
 
     /// <summary>Matches finished and unfinished databases and their SQLite auxiliary files.</summary>
     [GeneratedRegex(@"^state-(\d+\.db|new\.tmp)(-(wal|shm|journal))?$")]
-    private static partial Regex Own();
+    private static partial Regex StateFileName();
 
     private string? FindCurrent()
     {
@@ -71,7 +71,7 @@ internal sealed partial class StateFolder(string folder)
         var path = Path.Combine(folder, name);
         return name.Length > 0 && name == Path.GetFileName(name) && File.Exists(path)
             ? path
-            : throw new StoreException($"{pointer} names '{name}', which does not exist. Put the file back, or fetch the state again: {StateAnew.HowTo(folder)}");
+            : throw new StoreException($"{pointer} names '{name}', which does not exist. Put the file back, or fetch the state again: {ResyncAdvice.HowTo(folder)}");
     }
 
     /// <summary>
@@ -83,7 +83,7 @@ internal sealed partial class StateFolder(string folder)
         var found = Directory.GetFiles(folder, Pattern);
         if (found.Length > 1)
         {
-            throw new StoreException($"{folder} contains {found.Length} state databases, but no {CurrentName} file that names the active one. Write its name to that file, or fetch the state again: {StateAnew.HowTo(folder)}");
+            throw new StoreException($"{folder} contains {found.Length} state databases, but no {CurrentName} file that names the active one. Write its name to that file, or fetch the state again: {ResyncAdvice.HowTo(folder)}");
         }
 
         if (found.Length == 1)
@@ -103,7 +103,7 @@ internal sealed partial class StateFolder(string folder)
         }
 
         LiveDatabase.Create(unfinished);
-        var path = TakeIn(unfinished, LogIndex.Zero);
+        var path = MoveIn(unfinished, LogIndex.Zero);
         MakeCurrent(path);
         return path;
     }

@@ -35,7 +35,7 @@ internal static class StateLoader
         return Rows(database, Tables.Assignments).Aggregate(AssignmentTable.Empty, (all, row) => all.Put(AssignmentRow.Read(row.Key, row.Value, SpecOf)));
 
         ComponentSpec SpecOf(string component, long version) =>
-            running.Components.GetValueOrDefault(component) is { } present && present.Version == version ? present.Spec
+            running.Components.GetValueOrDefault(component) is { } current && current.Version == version ? current.Spec
             : olderSpecs.GetValueOrDefault(SpecRow.Key(component, version)) ?? throw new FormatException($"there is no spec {version} of {component}");
     }
 

@@ -22,14 +22,14 @@ public sealed class StateStore : IDisposable
     private readonly StoreOptions _options;
     private readonly ReadPool _pool;
     private LiveDatabase _live;
-    private volatile Published _published;
+    private volatile PublishedState _published;
     private volatile StoreException? _fault;
 
     private StateStore(StateFolder folder, string path, StoreOptions options)
     {
         _folder = folder;
         _options = options;
-        _live = Trying(path, "opening it", () => LiveDatabase.Open(path, _options, Fail));
+        _live = WrapErrors(path, "opening it", () => LiveDatabase.Open(path, _options, Fail));
         _published = _live.Published;
         _pool = new ReadPool(path);
     }
@@ -40,20 +40,20 @@ public sealed class StateStore : IDisposable
     /// <summary>Index of the last entry whose effects are visible on this node.</summary>
     public LogIndex Applied => Position.Index;
 
-    public LogPosition Position => Healthy().StoreProgress.Position;
+    public LogPosition Position => RequireHealthy().StoreProgress.Position;
 
     /// <summary>
-    /// The data of the last applied configuration entry. Before the first one, the value passed to <see cref="BeginWith"/>, or
+    /// The data of the last applied configuration entry. Before the first one, the value passed to <see cref="SetInitialConfiguration"/>, or
     /// empty.
     /// </summary>
-    public ReadOnlyMemory<byte> Configuration => Healthy().StoreProgress.Configuration;
+    public ReadOnlyMemory<byte> Configuration => RequireHealthy().StoreProgress.Configuration;
 
     /// <summary>The digest of all applied entries. Pending rows are written first.</summary>
     public StateDigest Digest
     {
         get
         {
-            Healthy();
+            RequireHealthy();
             return Guarded("writing rows", () => _live.Digest());
         }
     }
@@ -61,7 +61,7 @@ public sealed class StateStore : IDisposable
     public static StateStore Open(string folder, StoreOptions? options = null)
     {
         var files = new StateFolder(Path.GetFullPath(folder));
-        return new StateStore(files, Trying(folder, "opening it", files.FindOrCreate), options ?? new StoreOptions());
+        return new StateStore(files, WrapErrors(folder, "opening it", files.FindOrCreate), options ?? new StoreOptions());
     }
 
     /// <summary>
@@ -76,7 +76,7 @@ public sealed class StateStore : IDisposable
     public StoredUsers Users => new(this);
 
     /// <summary>Returns an immutable view of the current state. This is cheap.</summary>
-    public ReadView Read() => new(this, Healthy());
+    public ReadView Read() => new(this, RequireHealthy());
 
     /// <summary>
     /// Applies committed entries, starting right after <see cref="Applied"/>. They must already be durable in the log. Readers
@@ -86,7 +86,7 @@ public sealed class StateStore : IDisposable
     {
         lock (_writing)
         {
-            RefuseGaps(Healthy().StoreProgress.Position.Index, entries);
+            RequireContiguous(RequireHealthy().StoreProgress.Position.Index, entries);
             var result = Guarded("applying commands", () => _live.Apply(entries));
             Publish();
             return result;
@@ -97,13 +97,13 @@ public sealed class StateStore : IDisposable
     /// Sets the Raft configuration that the log started with, which applies until the first configuration entry. It is included
     /// in snapshots, so that a node starting from one knows its peers. Does nothing if there already is a configuration.
     /// </summary>
-    public void BeginWith(ReadOnlyMemory<byte> configuration)
+    public void SetInitialConfiguration(ReadOnlyMemory<byte> configuration)
     {
         lock (_writing)
         {
             if (Configuration.IsEmpty)
             {
-                Guarded("writing the configuration", () => _live.BeginWith(configuration));
+                Guarded("writing the configuration", () => _live.SetInitialConfiguration(configuration));
                 Publish();
             }
         }
@@ -112,7 +112,7 @@ public sealed class StateStore : IDisposable
     /// <summary>
     /// Waits until the index is applied on this node, and returns the applied index. Throws if the store fails.
     /// </summary>
-    public async Task<LogIndex> WaitAppliedAsync(LogIndex index, CancellationToken ct)
+    public async Task<LogIndex> WaitAppliedAsync(LogIndex index, CancellationToken cancel)
     {
         for (; ; )
         {
@@ -122,7 +122,7 @@ public sealed class StateStore : IDisposable
                 return Applied;
             }
 
-            await change.WaitAsync(ct);
+            await change.WaitAsync(cancel);
         }
     }
 
@@ -130,7 +130,7 @@ public sealed class StateStore : IDisposable
     /// Completes when the nodes or the workloads change, or the store fails. Get this task before reading the state. Changes to
     /// variables, users and events do not complete it.
     /// </summary>
-    public Task RunningMoved => _running.Next;
+    public Task WorkloadChanged => _running.Next;
 
     /// <summary>
     /// Makes the database file durable and returns the index that it covers, up to which the log may be truncated. The index is
@@ -140,7 +140,7 @@ public sealed class StateStore : IDisposable
     {
         lock (_checkpointing)
         {
-            Healthy();
+            RequireHealthy();
             return Guarded("a checkpoint", () => _live.Checkpoint());
         }
     }
@@ -148,9 +148,9 @@ public sealed class StateStore : IDisposable
     /// <summary>
     /// Durably writes a consistent copy of the current or a slightly newer state to a file, without blocking writes.
     /// </summary>
-    public SnapshotInfo SaveSnapshot(string path, CancellationToken ct)
+    public SnapshotInfo SaveSnapshot(string path, CancellationToken cancel)
     {
-        Healthy();
+        RequireHealthy();
         string source;
         lock (_writing)
         {
@@ -158,7 +158,7 @@ public sealed class StateStore : IDisposable
         }
 
         Flush();
-        return Guarded("copying it to a snapshot", () => Snapshot.Save(source, path, ct));
+        return Guarded("copying it to a snapshot", () => Snapshot.Save(source, path, cancel));
     }
 
     /// <summary>
@@ -189,7 +189,7 @@ public sealed class StateStore : IDisposable
     {
         lock (_checkpointing)
         {
-            Healthy();
+            RequireHealthy();
             return Guarded("recomputing the digest", () => _live.RecomputeDigest());
         }
     }
@@ -201,8 +201,8 @@ public sealed class StateStore : IDisposable
     /// <exception cref="StoreException">The rows differ from those that were written.</exception>
     public void RequireUndamaged() => ReadRows(database => DigestCheck.Require(database, _live.Path));
 
-    /// <inheritdoc cref="WriteBehind.EndWaiting"/>
-    public void EndWaiting() => Volatile.Read(ref _live).EndWaiting();
+    /// <inheritdoc cref="WriteBehind.StopWaitingForSpace"/>
+    public void StopWaitingForSpace() => Volatile.Read(ref _live).StopWaitingForSpace();
 
     public void Dispose()
     {
@@ -231,14 +231,14 @@ public sealed class StateStore : IDisposable
     /// <summary>Waits until all previously applied entries can be read from disk.</summary>
     internal void Flush()
     {
-        Healthy();
+        RequireHealthy();
         Guarded("writing rows", () => _live.Flush());
     }
 
     /// <summary>Like <see cref="Flush"/>, but on a full disk returns without writing the pending rows.</summary>
-    internal void FlushIfRoom()
+    internal void TryFlush()
     {
-        Healthy();
+        RequireHealthy();
         Guarded("writing rows", () => _live.TryFlush());
     }
 
@@ -246,17 +246,17 @@ public sealed class StateStore : IDisposable
     /// <param name="read">Reads the row from disk.</param>
     internal string? FindRow(Table table, string key, Func<Database, string?> read)
     {
-        Healthy();
+        RequireHealthy();
         return _live.TryFind(table, key, out var found) ? found : ReadRows(read);
     }
 
     internal T ReadRows<T>(Func<Database, T> read)
     {
-        Healthy();
+        RequireHealthy();
         return Guarded("reading", () => _pool.Use(read));
     }
 
-    private static void RefuseGaps(LogIndex applied, IReadOnlyList<Entry> entries)
+    private static void RequireContiguous(LogIndex applied, IReadOnlyList<Entry> entries)
     {
         for (var i = 0; i < entries.Count; i++)
         {
@@ -267,7 +267,7 @@ public sealed class StateStore : IDisposable
         }
     }
 
-    private static T Trying<T>(string file, string during, Func<T> action)
+    private static T WrapErrors<T>(string file, string during, Func<T> action)
     {
         try
         {
@@ -281,13 +281,13 @@ public sealed class StateStore : IDisposable
 
     private void Install(string path, SnapshotInfo info)
     {
-        var target = _folder.TakeIn(path, info.Position.Index);
+        var target = _folder.MoveIn(path, info.Position.Index);
         _options.AfterStep?.Invoke(InstallStep.Moved);
         _folder.MakeCurrent(target);
         _options.AfterStep?.Invoke(InstallStep.Switched);
 
         // Readers use the old database until the new one is open, and must find in it everything they have seen applied.
-        _live.Flush(isPatient: true);
+        _live.Flush(waitIfDiskFull: true);
         _live.Abandon();
         _options.AfterStep?.Invoke(InstallStep.Closed);
         _live = LiveDatabase.Open(target, _options, Fail);
@@ -309,7 +309,7 @@ public sealed class StateStore : IDisposable
         }
     }
 
-    private Published Healthy() => _fault is { } failure ? throw new StoreException(failure.Message, failure) : _published;
+    private PublishedState RequireHealthy() => _fault is { } failure ? throw new StoreException(failure.Message, failure) : _published;
 
     private void Guarded(string during, Action action) => Guarded(during, () =>
     {
@@ -324,7 +324,7 @@ public sealed class StateStore : IDisposable
     {
         try
         {
-            return Trying(_live.Path, during, action);
+            return WrapErrors(_live.Path, during, action);
         }
         catch (Exception failure) when (failure is not (TimeoutException or SnapshotException or OperationCanceledException))
         {
@@ -351,7 +351,7 @@ public sealed record BatchResult(IReadOnlyList<CommandReply?> Replies, NewerComm
 
 /// <summary>The state after one applied batch. It is swapped atomically for readers.</summary>
 /// <param name="Events">The newest events, so that watchers do not have to read the disk.</param>
-internal sealed record Published(ClusterState State, StoreProgress StoreProgress, EventTail Events);
+internal sealed record PublishedState(ClusterState State, StoreProgress StoreProgress, EventTail Events);
 
 /// <summary>The digest of the replicated rows at an index. It is the same on all nodes at that index (invariant 4).</summary>
 public sealed record StateDigest(LogIndex Index, string Hex);

@@ -52,7 +52,7 @@ internal sealed class StateWriter : IDisposable
     {
         try
         {
-            PacedWrites.With(Reserve.Urgency.CanWait, () => Write(rows));
+            PacedWrites.With(DiskReserve.Urgency.CanWait, () => Write(rows));
             return true;
         }
         catch (SqliteException full) when (Database.IsFull(full))
@@ -79,7 +79,7 @@ internal sealed class StateWriter : IDisposable
         lock (_gate)
         {
             _begin.Run();
-            _options.AfterWrite?.Invoke(WriteStep.Begun);
+            _options.AfterWrite?.Invoke(WriteStep.Started);
             var applied = new AppliedRow(rows.StoreProgress!, _rows.Write(rows, _applied.Digest));
             applied.Write(_writeApplied);
             _options.AfterWrite?.Invoke(WriteStep.RowsWritten);
@@ -102,7 +102,7 @@ internal sealed class StateWriter : IDisposable
     {
         try
         {
-            return PacedWrites.With(Reserve.Urgency.CanWait, MoveJournal);
+            return PacedWrites.With(DiskReserve.Urgency.CanWait, MoveJournal);
         }
         catch (SqliteException full) when (Database.IsFull(full))
         {

@@ -22,12 +22,12 @@ public sealed class StoreException : Exception
     /// <summary>
     /// Creates the exception for a SQLite error or a damaged row that makes <paramref name="file"/> unreliable.
     /// </summary>
-    public static StoreException Failed(string file, string during, Exception cause) => new($"{file}: {during} failed ({cause.Message}). {WayOut(file, cause)}", cause);
+    public static StoreException Failed(string file, string during, Exception cause) => new($"{file}: {during} failed ({cause.Message}). {RecoveryAdvice(file, cause)}", cause);
 
     /// <summary>Returns advice for the operator. On a full disk the file is intact and must not be discarded.</summary>
-    private static string WayOut(string file, Exception cause)
+    private static string RecoveryAdvice(string file, Exception cause)
     {
-        if (cause is SqliteException refusal && Database.IsFull(refusal))
+        if (cause is SqliteException sqliteError && Database.IsFull(sqliteError))
         {
             return "Nothing is lost: free some space on that disk, and the node continues automatically.";
         }
@@ -38,6 +38,6 @@ public sealed class StoreException : Exception
         }
 
         return "No more requests are answered from it, because the latest writes may be lost. "
-            + $"Repair the disk and start pryvd again. If the file is damaged: {StateAnew.HowTo(Path.GetDirectoryName(Path.GetFullPath(file))!)}";
+            + $"Repair the disk and start pryvd again. If the file is damaged: {ResyncAdvice.HowTo(Path.GetDirectoryName(Path.GetFullPath(file))!)}";
     }
 }

@@ -8,25 +8,25 @@ public sealed record StoreOptions
     /// <summary>
     /// Number of log entries for which the reply to a request is retained. Must be the same on all nodes of a cluster.
     /// </summary>
-    public long KeptRequests { get; init; } = Limits.KeptRequests;
+    public long ReplyRetentionEntries { get; init; } = Limits.ReplyRetentionEntries;
 
     /// <summary>Bytes of rows after which the write-ahead log is checkpointed, so that it stays bounded.</summary>
     public long CheckpointBytes { get; init; } = 64L << 20;
 
     /// <summary>Maximum time that rows wait to be batched with others before they are written.</summary>
-    public TimeSpan PendingTime { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan MaxWriteDelay { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Rows are also written when no new ones have arrived for this long, so that an idle node that is killed has nothing to
     /// replay.
     /// </summary>
-    public TimeSpan QuietTime => PendingTime / 10;
+    public TimeSpan IdleWriteDelay => MaxWriteDelay / 10;
 
     /// <summary>
     /// Maximum memory for pending rows; the rows being written may use the same amount again. At the limit, the apply thread
     /// blocks.
     /// </summary>
-    public long PendingBytes { get; init; } = 16L << 20;
+    public long MaxPendingBytes { get; init; } = 16L << 20;
 
     /// <summary>Called after each step of writing rows, so that tests can simulate a crash there.</summary>
     internal Action<WriteStep>? AfterWrite { get; init; }
@@ -40,7 +40,7 @@ public sealed record StoreOptions
 /// <summary>The steps of writing pending rows to disk.</summary>
 internal enum WriteStep
 {
-    Begun,
+    Started,
     RowsWritten,
     Committed,
     Checkpointed,

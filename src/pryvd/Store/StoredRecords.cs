@@ -11,16 +11,16 @@ namespace Pryvd.Store;
 internal sealed class StoredRecords : IRecords
 {
     /// <summary>Covers the default number of retained events, and takes 4 MB.</summary>
-    private const int MostEventsKnown = 1 << 17;
+    private const int MaxCachedEvents = 1 << 17;
 
-    private const int MostRequestsKnown = 4_096;
+    private const int MaxCachedRequests = 4_096;
 
     private readonly WriteBehind _pending;
     private readonly Statement _findReply;
     private readonly Statement _findUser;
-    private readonly OldestRows<KeptEvent> _events;
-    private readonly OldestRows<RequestId> _requests;
-    private readonly OldestWaiting _waiting = new();
+    private readonly OldestRowCache<RetainedEvent> _events;
+    private readonly OldestRowCache<RequestId> _requests;
+    private readonly OldestPendingRequest _oldestPending = new();
 
     /// <summary>Creates the reader.</summary>
     /// <param name="database">A dedicated connection for the apply thread.</param>
@@ -33,13 +33,13 @@ internal sealed class StoredRecords : IRecords
         var events = database.Prepare(PageAfter("key, json_extract(value, '$.time_ms')", "events"));
         var requests = database.Prepare(PageAfter("key", "requests"));
         // Pending events always sort after all events on disk.
-        _events = new(MostEventsKnown, comeInOrder: true, after => Read(events, after.Position.SortKey(), ReadEvent, _ => true));
-        _requests = new(MostRequestsKnown, comeInOrder: false, ReadRequests);
+        _events = new(MaxCachedEvents, isAppendOnly: true, after => Read(events, after.Position.SortKey(), ReadEvent, _ => true));
+        _requests = new(MaxCachedRequests, isAppendOnly: false, ReadRequests);
 
         List<RequestId> ReadRequests(RequestId after)
         {
-            var waiting = _waiting.After(_pending.Written);
-            return Read(requests, RequestRow.Key(after), row => RequestRow.IdOf(row.Text(0)), last => waiting is not { } oldest || last.CompareTo(oldest) < 0);
+            var oldestPending = _oldestPending.After(_pending.Written);
+            return Read(requests, RequestRow.Key(after), row => RequestRow.IdOf(row.Text(0)), last => oldestPending is not { } oldest || last.CompareTo(oldest) < 0);
         }
     }
 
@@ -67,7 +67,7 @@ internal sealed class StoredRecords : IRecords
         return found is null ? null : UserRow.Read(row, found);
     }
 
-    public KeptEvent? OldestEvent(int number) => _events.At(number);
+    public RetainedEvent? OldestEvent(int number) => _events.At(number);
 
     public RequestId? OldestRequest(int number) => _requests.At(number);
 
@@ -82,17 +82,17 @@ internal sealed class StoredRecords : IRecords
         if (outcome.Remembered is { } request)
         {
             _requests.Added(request);
-            _waiting.Added(request, new LogIndex(outcome.Reply.Index));
+            _oldestPending.Added(request, new LogIndex(outcome.Reply.Index));
         }
     }
 
-    /// <summary>Events and replies are deleted oldest first, by <see cref="Pruning"/>.</summary>
+    /// <summary>Events and replies are deleted oldest first, by <see cref="StatePruner"/>.</summary>
     private void Changed(in RowChange change)
     {
-        if (change.Made is { } item)
+        if (change.StoredEvent is { } item)
         {
             EventCount++;
-            _events.Added(new KeptEvent(item.Position, item.TimeMs));
+            _events.Added(new RetainedEvent(item.Position, item.TimeMs));
         }
         else if (change.IsDeleted && change.Table == Tables.Events)
         {
@@ -106,7 +106,7 @@ internal sealed class StoredRecords : IRecords
     }
 
     private static string PageAfter(string columns, string table) =>
-        $"SELECT {columns} FROM {table} WHERE key > ?1 ORDER BY key LIMIT {OldestRows<KeptEvent>.PageSize}";
+        $"SELECT {columns} FROM {table} WHERE key > ?1 ORDER BY key LIMIT {OldestRowCache<RetainedEvent>.PageSize}";
 
     private CommandReply? ReadReply(string key)
     {
@@ -120,24 +120,24 @@ internal sealed class StoredRecords : IRecords
         return reply;
     }
 
-    private static KeptEvent ReadEvent(Statement row) => EventPosition.TryParse(row.Text(0), out var position)
-        ? new KeptEvent(position, row.Number(1))
+    private static RetainedEvent ReadEvent(Statement row) => EventPosition.TryParse(row.Text(0), out var position)
+        ? new RetainedEvent(position, row.Number(1))
         : throw new RowDamageException($"the key of row '{row.Text(0)}' in table events is not a valid position");
 
     /// <summary>
     /// Reads a page from disk. If the page is not full or a pending row belongs in it, the pending rows are written first, which
     /// is slow and blocks commands.
     /// </summary>
-    /// <param name="isWholeTo">Returns true if no pending row sorts before the given row.</param>
-    private List<T> Read<T>(Statement rows, string after, Func<Statement, T> read, Func<T, bool> isWholeTo)
+    /// <param name="isCompleteUpTo">Returns true if no pending row sorts before the given row.</param>
+    private List<T> Read<T>(Statement rows, string after, Func<Statement, T> read, Func<T, bool> isCompleteUpTo)
         where T : struct, IComparable<T>
     {
-        if (ReadPage(rows, after, read) is { Count: OldestRows<T>.PageSize } page && isWholeTo(page[^1]))
+        if (ReadPage(rows, after, read) is { Count: OldestRowCache<T>.PageSize } page && isCompleteUpTo(page[^1]))
         {
             return page;
         }
 
-        _pending.Flush(isPatient: true);
+        _pending.Flush(waitIfDiskFull: true);
         return ReadPage(rows, after, read);
     }
 

@@ -17,10 +17,10 @@ public sealed class StoredUsers(StateStore store)
 
     /// <summary>Returns null if the component has no such user.</summary>
     /// <param name="key">The key of a <see cref="UserName"/>.</param>
-    public User? At(string component, string key)
+    public User? Get(string component, string key)
     {
         var row = UserRow.Key(component, key);
-        return store.FindRow(Tables.Users, row, database => Value(database.PrepareKept(Find), row)) is { } found ? UserRow.Read(row, found) : null;
+        return store.FindRow(Tables.Users, row, database => Value(database.PrepareCached(Find), row)) is { } found ? UserRow.Read(row, found) : null;
     }
 
     /// <summary>Returns a page of users, sorted by key.</summary>
@@ -28,7 +28,7 @@ public sealed class StoredUsers(StateStore store)
     /// <param name="prefix">Prefix of the user key.</param>
     /// <param name="home">Limits the result to the users of this instance; null for all.</param>
     /// <param name="after">The row key of the last user on the previous page, or empty.</param>
-    public IReadOnlyList<User> After(string component, string prefix, InstanceId? home, string after, int limit)
+    public IReadOnlyList<User> ListAfter(string component, string prefix, InstanceId? home, string after, int limit)
     {
         store.Flush();
         var first = component.Length == 0 ? "" : UserRow.Key(component, prefix);
@@ -47,32 +47,32 @@ public sealed class StoredUsers(StateStore store)
     }
 
     /// <summary>Returns the users that have left an instance, in the order in which they left.</summary>
-    /// <param name="after">A log position, as in <see cref="FormerUser.Left"/>; empty to start at the beginning.</param>
-    public IReadOnlyList<FormerUser> Former(InstanceId instance, string after)
+    /// <param name="after">A log position, as in <see cref="UserTombstone.RemovedAt"/>; empty to start at the beginning.</param>
+    public IReadOnlyList<UserTombstone> Removed(InstanceId instance, string after)
     {
         // Instances must be able to start on a full disk.
-        store.FlushIfRoom();
-        var prefix = FormerUserRow.PrefixOf(instance);
+        store.TryFlush();
+        var prefix = UserTombstoneRow.PrefixOf(instance);
         return store.ReadRows(database =>
         {
             using var rows = database.PrepareOnce("SELECT key, value FROM former_users WHERE key > ?1 AND key < ?2 ORDER BY key");
             rows.Bind(1, prefix + (after.Length > 0 ? after + UserRow.End : "")).Bind(2, prefix + UserRow.End);
 
             // Sort again: the row without a user name has the last key, but stands for the users that left first.
-            return ReadFormer(rows).Where(user => string.CompareOrdinal(user.Left, after) > 0).OrderBy(user => user.Left, StringComparer.Ordinal).ToList();
+            return ReadRemoved(rows).Where(user => string.CompareOrdinal(user.RemovedAt, after) > 0).OrderBy(user => user.RemovedAt, StringComparer.Ordinal).ToList();
         });
     }
 
     /// <summary>Returns a record for each instance of a component that the user has left.</summary>
     /// <param name="key">The key of a <see cref="UserName"/>.</param>
-    public IReadOnlyList<FormerUser> FormerOf(string component, string key)
+    public IReadOnlyList<UserTombstone> RemovalsOf(string component, string key)
     {
-        store.FlushIfRoom();
+        store.TryFlush();
         return store.ReadRows(database =>
         {
             using var rows = database.PrepareOnce("SELECT key, value FROM former_users WHERE key > ?1 AND key < ?2 AND substr(key, -length(?3)) = ?3 ORDER BY key");
             rows.Bind(1, $"{component}/").Bind(2, $"{component}/{UserRow.End}").Bind(3, $"/{key}");
-            return ReadFormer(rows).Where(user => !user.IsUnnamed).ToList();
+            return ReadRemoved(rows).Where(user => !user.IsUnnamed).ToList();
         });
     }
 
@@ -80,9 +80,9 @@ public sealed class StoredUsers(StateStore store)
     /// Returns a limited number of row keys of users that left before a time, oldest first within each instance.
     /// </summary>
     /// <param name="timeMs">In cluster time.</param>
-    public IReadOnlyList<string> FormerBefore(long timeMs, int limit)
+    public IReadOnlyList<string> RemovedBefore(long timeMs, int limit)
     {
-        store.FlushIfRoom();
+        store.TryFlush();
         return store.ReadRows(database =>
         {
             using var rows = database.PrepareOnce("SELECT key FROM former_users WHERE json_extract(value, '$.time_ms') < ?1 AND json_extract(value, '$.left') IS NULL ORDER BY key LIMIT ?2");
@@ -97,12 +97,12 @@ public sealed class StoredUsers(StateStore store)
         });
     }
 
-    private static List<FormerUser> ReadFormer(Statement rows)
+    private static List<UserTombstone> ReadRemoved(Statement rows)
     {
-        var found = new List<FormerUser>();
+        var found = new List<UserTombstone>();
         while (rows.Step())
         {
-            found.Add(FormerUserRow.Read(rows.Text(0), rows.Text(1)));
+            found.Add(UserTombstoneRow.Read(rows.Text(0), rows.Text(1)));
         }
 
         return found;

@@ -13,7 +13,7 @@ internal sealed class TableWriter(Database database, Table table)
     /// <summary>Writes the rows in key order, so that rows that are adjacent on disk are written together.</summary>
     public MultisetHash Write(IReadOnlyDictionary<byte[], RowChange> rows, MultisetHash digest)
     {
-        foreach (var row in rows.Values.OrderBy(row => row.Key, KeyOrder.Instance))
+        foreach (var row in rows.Values.OrderBy(row => row.Key, RowKeyComparer.Instance))
         {
             digest = row.IsNew ? digest : WithoutOld(row.Key, digest);
             if (row.IsDeleted)
@@ -22,7 +22,7 @@ internal sealed class TableWriter(Database database, Table table)
             }
             else
             {
-                digest = digest.Add(RowHash.Of(table, row.Key, row.Value));
+                digest = digest.Add(RowHash.Compute(table, row.Key, row.Value));
 
                 // A plain INSERT fails if a new row already exists. Replacing it would leave the old row in the digest forever.
                 (row.IsNew ? _add : _put).Bind(1, row.Key).Bind(2, row.Value).Run();
@@ -36,7 +36,7 @@ internal sealed class TableWriter(Database database, Table table)
     {
         if (_get.Bind(1, key).Step())
         {
-            digest = digest.Remove(RowHash.Of(table, key, _get.Utf8(0)));
+            digest = digest.Remove(RowHash.Compute(table, key, _get.Utf8(0)));
             _get.Reset();
         }
 
@@ -57,7 +57,7 @@ internal sealed class RowWriter(Database database)
     {
         foreach (var table in Tables.All)
         {
-            digest = _tables[table.Number].Write(rows.Of(table), digest);
+            digest = _tables[table.Number].Write(rows.ForTable(table), digest);
         }
 
         Bytes += rows.Bytes;

@@ -12,16 +12,16 @@ namespace Pryvd.Store;
 /// </summary>
 internal sealed class WriteBehind : IDisposable
 {
-    private static readonly TimeSpan RoomPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DiskFullRetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly object _gate = new();
     private readonly Func<PendingRows, bool> _write;
-    private readonly Action<Exception> _failed;
+    private readonly Action<Exception> _onFailure;
     private readonly StoreOptions _options;
     private readonly Thread _thread;
     private PendingRows _open = new();
-    private PendingRows? _underWay;
-    private IReadOnlyDictionary<byte[], RowChange> _lastRequests = new PendingRows().Of(Tables.Requests);
+    private PendingRows? _inFlight;
+    private IReadOnlyDictionary<byte[], RowChange> _lastRequests = new PendingRows().ForTable(Tables.Requests);
     private LogIndex _lastFrom;
     private LogIndex _written;
     private long _added;
@@ -32,17 +32,17 @@ internal sealed class WriteBehind : IDisposable
     private long _addedAt;
     private Exception? _failure;
     private bool _isFull;
-    private bool _endsIfFull;
+    private bool _stopWaitingForSpace;
     private bool _stopped;
 
     /// <summary>Starts the writer thread.</summary>
     /// <param name="written">The index up to which rows are on disk.</param>
     /// <param name="options">Limits how many rows are buffered, and for how long.</param>
     /// <param name="write">Writes rows in one transaction. Returns false if the disk is full, and is then retried.</param>
-    /// <param name="failed">Called if a write fails. Nothing is written after that.</param>
-    public WriteBehind(LogIndex written, StoreOptions options, Func<PendingRows, bool> write, Action<Exception> failed)
+    /// <param name="onFailure">Called if a write fails. Nothing is written after that.</param>
+    public WriteBehind(LogIndex written, StoreOptions options, Func<PendingRows, bool> write, Action<Exception> onFailure)
     {
-        (_written, _lastFrom, _options, _write, _failed) = (written, written, options, write, failed);
+        (_written, _lastFrom, _options, _write, _onFailure) = (written, written, options, write, onFailure);
         _thread = BackgroundThread.Start("state-writer", Run);
     }
 
@@ -63,7 +63,7 @@ internal sealed class WriteBehind : IDisposable
     {
         lock (_gate)
         {
-            while (_failure is null && _underWay is not null && _open.Bytes >= _options.PendingBytes && !(_isFull && _endsIfFull))
+            while (_failure is null && _inFlight is not null && _open.Bytes >= _options.MaxPendingBytes && !(_isFull && _stopWaitingForSpace))
             {
                 Monitor.Wait(_gate);
             }
@@ -75,7 +75,7 @@ internal sealed class WriteBehind : IDisposable
             _addedAt = Stopwatch.GetTimestamp();
             _openedAt = isFirst ? _addedAt : _openedAt;
 
-            if (isFirst || _open.Bytes >= _options.PendingBytes)
+            if (isFirst || _open.Bytes >= _options.MaxPendingBytes)
             {
                 Monitor.PulseAll(_gate);
             }
@@ -83,24 +83,24 @@ internal sealed class WriteBehind : IDisposable
     }
 
     /// <summary>Waits until all previously added rows are on disk.</summary>
-    /// <param name="isPatient">Keep waiting while the disk is full, which may last until an operator intervenes.</param>
+    /// <param name="waitIfDiskFull">Keep waiting while the disk is full, which may last until an operator intervenes.</param>
     /// <exception cref="TimeoutException">The disk is full.</exception>
-    public void Flush(bool isPatient)
+    public void Flush(bool waitIfDiskFull)
     {
-        if (!TryFlush(isPatient))
+        if (!TryFlush(waitIfDiskFull))
         {
             throw new TimeoutException("The disk of this node is full, and the requested data must be written to it before it can be read. Free some space, or use another node.");
         }
     }
 
     /// <summary>Like <see cref="Flush"/>, but returns false if the disk is full.</summary>
-    public bool TryFlush(bool isPatient = false)
+    public bool TryFlush(bool waitIfDiskFull = false)
     {
         lock (_gate)
         {
             var upTo = _wanted = _added;
             Monitor.PulseAll(_gate);
-            while (_failure is null && _done < upTo && (!_isFull || (isPatient && !_endsIfFull)))
+            while (_failure is null && _done < upTo && (!_isFull || (waitIfDiskFull && !_stopWaitingForSpace)))
             {
                 Monitor.Wait(_gate);
             }
@@ -122,10 +122,10 @@ internal sealed class WriteBehind : IDisposable
         var bytes = Encoding.UTF8.GetBytes(key);
         lock (_gate)
         {
-            return IsIn(_open.Of(Tables.Requests), bytes, ref found)
-                || (_underWay is { } underWay && id.MadeAt <= underWay.StoreProgress!.Position.Index && IsIn(underWay.Of(Tables.Requests), bytes, ref found))
-                || (id.MadeAt <= _written && IsIn(_lastRequests, bytes, ref found))
-                || id.MadeAt > _lastFrom;
+            return IsIn(_open.ForTable(Tables.Requests), bytes, ref found)
+                || (_inFlight is { } inFlight && id.CreatedAt <= inFlight.StoreProgress!.Position.Index && IsIn(inFlight.ForTable(Tables.Requests), bytes, ref found))
+                || (id.CreatedAt <= _written && IsIn(_lastRequests, bytes, ref found))
+                || id.CreatedAt > _lastFrom;
         }
     }
 
@@ -137,7 +137,7 @@ internal sealed class WriteBehind : IDisposable
         var bytes = Encoding.UTF8.GetBytes(key);
         lock (_gate)
         {
-            return IsIn(_open.Of(table), bytes, ref found) || (_underWay is { } underWay && IsIn(underWay.Of(table), bytes, ref found));
+            return IsIn(_open.ForTable(table), bytes, ref found) || (_inFlight is { } inFlight && IsIn(inFlight.ForTable(table), bytes, ref found));
         }
     }
 
@@ -145,11 +145,11 @@ internal sealed class WriteBehind : IDisposable
     /// Stops all waiting for free disk space, because the node is shutting down. The next start replays the unwritten rows from
     /// the log.
     /// </summary>
-    public void EndWaiting()
+    public void StopWaitingForSpace()
     {
         lock (_gate)
         {
-            _endsIfFull = true;
+            _stopWaitingForSpace = true;
             Monitor.PulseAll(_gate);
         }
     }
@@ -159,7 +159,7 @@ internal sealed class WriteBehind : IDisposable
     {
         lock (_gate)
         {
-            _stopped = _endsIfFull = true;
+            _stopped = _stopWaitingForSpace = true;
             Monitor.PulseAll(_gate);
         }
 
@@ -197,7 +197,7 @@ internal sealed class WriteBehind : IDisposable
             {
                 while (!_write(rows))
                 {
-                    if (!WaitForRoom())
+                    if (!WaitForFreeSpace())
                     {
                         return;
                     }
@@ -218,9 +218,9 @@ internal sealed class WriteBehind : IDisposable
     {
         lock (_gate)
         {
-            while (!_stopped && !IsDue(out var left))
+            while (!_stopped && !IsDue(out var remaining))
             {
-                Monitor.Wait(_gate, left);
+                Monitor.Wait(_gate, remaining);
             }
 
             if (_open.StoreProgress is null)
@@ -228,43 +228,43 @@ internal sealed class WriteBehind : IDisposable
                 return null;
             }
 
-            (_underWay, _open, _taken) = (_open, new PendingRows(), _added);
+            (_inFlight, _open, _taken) = (_open, new PendingRows(), _added);
             Monitor.PulseAll(_gate);
-            return _underWay;
+            return _inFlight;
         }
     }
 
-    private bool IsDue(out TimeSpan left)
+    private bool IsDue(out TimeSpan remaining)
     {
-        left = Timeout.InfiniteTimeSpan;
+        remaining = Timeout.InfiniteTimeSpan;
         if (_open.StoreProgress is null)
         {
             return false;
         }
 
-        var (open, quiet) = (_options.PendingTime - Stopwatch.GetElapsedTime(_openedAt), _options.QuietTime - Stopwatch.GetElapsedTime(_addedAt));
-        left = open < quiet ? open : quiet;
-        return left <= TimeSpan.Zero || _open.Bytes >= _options.PendingBytes || _wanted > _taken;
+        var (open, quiet) = (_options.MaxWriteDelay - Stopwatch.GetElapsedTime(_openedAt), _options.IdleWriteDelay - Stopwatch.GetElapsedTime(_addedAt));
+        remaining = open < quiet ? open : quiet;
+        return remaining <= TimeSpan.Zero || _open.Bytes >= _options.MaxPendingBytes || _wanted > _taken;
     }
 
     /// <summary>
     /// Marks the disk as full until the next attempt. Flushes fail meanwhile, and entries are applied until the buffer is full;
     /// the log has them all. Returns false if the node is stopping.
     /// </summary>
-    private bool WaitForRoom()
+    private bool WaitForFreeSpace()
     {
         lock (_gate)
         {
             _isFull = true;
             Monitor.PulseAll(_gate);
             var from = Stopwatch.GetTimestamp();
-            while (!_endsIfFull && RoomPause - Stopwatch.GetElapsedTime(from) is { Ticks: > 0 } left)
+            while (!_stopWaitingForSpace && DiskFullRetryDelay - Stopwatch.GetElapsedTime(from) is { Ticks: > 0 } remaining)
             {
-                Monitor.Wait(_gate, left);
+                Monitor.Wait(_gate, remaining);
             }
 
-            _isFull = _endsIfFull;
-            return !_endsIfFull;
+            _isFull = _stopWaitingForSpace;
+            return !_stopWaitingForSpace;
         }
     }
 
@@ -272,7 +272,7 @@ internal sealed class WriteBehind : IDisposable
     {
         lock (_gate)
         {
-            (_lastFrom, _lastRequests, _underWay) = (_written, rows.Of(Tables.Requests), null);
+            (_lastFrom, _lastRequests, _inFlight) = (_written, rows.ForTable(Tables.Requests), null);
             (_written, _done) = (rows.StoreProgress!.Position.Index, Math.Max(_done, _taken));
             Monitor.PulseAll(_gate);
         }
@@ -286,7 +286,7 @@ internal sealed class WriteBehind : IDisposable
             Monitor.PulseAll(_gate);
         }
 
-        _failed(failure);
+        _onFailure(failure);
     }
 
     private void ThrowIfFailed()

@@ -10,28 +10,28 @@ namespace Pryvd.Web;
 /// </summary>
 internal sealed partial record HttpToken(string Name, bool MayOperate, byte[] Hash)
 {
-    public const int ShortestToken = 20;
-    public const int MostBytes = 1 << 20;
+    public const int MinTokenLength = 20;
+    public const int MaxFileBytes = 1 << 20;
 
     /// <summary>Reads the token file.</summary>
     /// <exception cref="StartupException">A line is invalid. The message gives its number but never its content.</exception>
     public static IReadOnlyList<HttpToken> ReadAll(string path)
     {
-        var text = BoundedFile.ReadText(path, MostBytes) ?? throw new StartupException($"{path} exceeds the limit of {MostBytes} bytes. {Form}");
+        var text = BoundedFile.ReadText(path, MaxFileBytes) ?? throw new StartupException($"{path} exceeds the limit of {MaxFileBytes} bytes. {FormatHint}");
         var tokens = text.Split('\n').Select((line, index) => (Text: line.Trim(), Number: index + 1))
             .Where(line => line.Text.Length > 0 && line.Text[0] != '#')
-            .Select(line => (Token: Parse(line.Text) ?? throw new StartupException($"Line {line.Number} of {path} is invalid. {Form}"), line.Number))
+            .Select(line => (Token: Parse(line.Text) ?? throw new StartupException($"Line {line.Number} of {path} is invalid. {FormatHint}"), line.Number))
             .ToList();
-        RequireOneOwner(path, tokens);
-        return tokens.Count > 0 ? [.. tokens.Select(line => line.Token)] : throw new StartupException($"{path} has no token. {Form}");
+        RequireUniqueTokens(path, tokens);
+        return tokens.Count > 0 ? [.. tokens.Select(line => line.Token)] : throw new StartupException($"{path} has no token. {FormatHint}");
     }
 
-    public bool Is(byte[] hash) => CryptographicOperations.FixedTimeEquals(Hash, hash);
+    public bool Matches(byte[] hash) => CryptographicOperations.FixedTimeEquals(Hash, hash);
 
     public static byte[] HashOf(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));
 
     /// <summary>Tokens must be unique, because the token determines the caller's name and permission.</summary>
-    private static void RequireOneOwner(string path, IEnumerable<(HttpToken Token, int Number)> tokens)
+    private static void RequireUniqueTokens(string path, IEnumerable<(HttpToken Token, int Number)> tokens)
     {
         if (tokens.GroupBy(line => Convert.ToHexString(line.Token.Hash)).FirstOrDefault(same => same.Skip(1).Any()) is { } twice)
         {
@@ -40,8 +40,8 @@ internal sealed partial record HttpToken(string Name, bool MayOperate, byte[] Ha
         }
     }
 
-    private static string Form =>
-        $"Each line has a name, 'read' or 'operate', and a token of at least {ShortestToken} characters: 'prometheus read TOKEN'. 'openssl rand -hex 20' generates a token.";
+    private static string FormatHint =>
+        $"Each line has a name, 'read' or 'operate', and a token of at least {MinTokenLength} characters: 'prometheus read TOKEN'. 'openssl rand -hex 20' generates a token.";
 
     private static HttpToken? Parse(string line) => Line().Match(line) is { Success: true } match
         ? new HttpToken(match.Groups["name"].Value, match.Groups["role"].Value == "operate", HashOf(match.Groups["token"].Value))

@@ -23,13 +23,13 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
     private const string PublicPackage = "pryv.v1";
     public const string ContentType = "application/json";
     public const string LinesContentType = "application/x-ndjson";
-    private const string LocalSocket = "On the node itself, use the local socket: curl --unix-socket /run/pryvd/pryvd.sock.";
-    private const string NoJson = "A change over the network needs the header 'Content-Type: application/json', which protects against cross-site requests.";
-    private const string NoSecrets = "Secrets are shown only on the local socket, where the kernel identifies the caller. Omit 'reveal', or use the local socket.";
+    private const string LocalSocketHint = "On the node itself, use the local socket: curl --unix-socket /run/pryvd/pryvd.sock.";
+    private const string JsonRequiredMessage = "A change over the network needs the header 'Content-Type: application/json', which protects against cross-site requests.";
+    private const string SecretsLocalOnlyMessage = "Secrets are shown only on the local socket, where the kernel identifies the caller. Omit 'reveal', or use the local socket.";
     private static readonly JsonFormatter Formatter = new(JsonFormatter.Settings.Default.WithFormatDefaultValues(true));
 
     /// <summary>Creates the API from the public services of a gRPC server.</summary>
-    public static JsonApi Of(WebApplication grpc)
+    public static JsonApi Create(WebApplication grpc)
     {
         var services = grpc.Services;
         var stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
@@ -38,9 +38,9 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
             .Select(endpoint => endpoint.Metadata.GetMetadata<GrpcMethodMetadata>()?.ServiceType).OfType<Type>().Distinct())
         {
             var generated = type.GetCustomAttribute<BindServiceMethodAttribute>()!;
-            if (generated.BindType.GetProperty("Descriptor")?.GetValue(null) is Google.Protobuf.Reflection.ServiceDescriptor { File.Package: PublicPackage } described)
+            if (generated.BindType.GetProperty("Descriptor")?.GetValue(null) is Google.Protobuf.Reflection.ServiceDescriptor { File.Package: PublicPackage } descriptor)
             {
-                var binder = new JsonMethods(described, methods, services.GetRequiredService<AuditLog>(), services.GetRequiredService<CallErrors>(), stopping);
+                var binder = new JsonServiceBinder(descriptor, methods, services.GetRequiredService<AuditLog>(), services.GetRequiredService<CallErrors>(), stopping);
                 generated.BindType.GetMethods().Single(method => method.Name == generated.BindMethodName && method.GetParameters().Length == 2)
                     .Invoke(null, [binder, services.GetRequiredService(type)]);
             }
@@ -50,13 +50,13 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
     }
 
     /// <summary>An OpenAPI document of all methods.</summary>
-    public string Describe() => OpenApi.Of(methods.Values.OrderBy(method => method.Path, StringComparer.Ordinal));
+    public string Describe() => OpenApi.Generate(methods.Values.OrderBy(method => method.Path, StringComparer.Ordinal));
 
     public static string Format(IMessage message) => Formatter.Format(message);
 
     /// <summary>Handles a request.</summary>
     /// <param name="path">The service and method; empty to list all methods.</param>
-    public async Task AnswerAsync(HttpContext http, string path)
+    public async Task HandleAsync(HttpContext http, string path)
     {
         try
         {
@@ -64,24 +64,24 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
             if (path.Length == 0)
             {
                 http.Response.ContentType = ContentType;
-                await http.Response.WriteAsync(List(mayChange: WhyNoPost(http) is null).ToJsonString() + "\n", http.RequestAborted);
+                await http.Response.WriteAsync(List(mayChange: FindPostRejection(http) is null).ToJsonString() + "\n", http.RequestAborted);
                 return;
             }
 
             var method = methods.GetValueOrDefault(path)
-                ?? throw Errors.NotFound($"There is no method '{Clip.To(path, 80)}'; GET /v1 lists them.{Nearest.Hint(Clip.To(path, 80), methods.Keys)}");
-            Admit(http, method);
+                ?? throw Errors.NotFound($"There is no method '{Clip.To(path, 80)}'; GET /v1 lists them.{SpellingSuggestion.Hint(Clip.To(path, 80), methods.Keys)}");
+            Authorize(http, method);
             var request = await JsonRequest.ReadAsync(http.Request, method.Request);
-            if (Acts.Reveals(request) && !Visitors.IsLocalSocket(http))
+            if (MethodAccess.RevealsSecrets(request) && !RequestOrigin.IsLocalSocket(http))
             {
-                throw Refused(http, method, NoSecrets);
+                throw Reject(http, method, SecretsLocalOnlyMessage);
             }
 
-            await method.AnswerAsync(request, http);
+            await method.HandleAsync(request, http);
         }
-        catch (RpcException refusal) when (!http.Response.HasStarted)
+        catch (RpcException rejection) when (!http.Response.HasStarted)
         {
-            await JsonErrors.WriteAsync(http, refusal.Status);
+            await JsonErrors.WriteAsync(http, rejection.Status);
         }
         catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
         {
@@ -89,12 +89,12 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
         }
     }
 
-    private void Admit(HttpContext http, JsonMethod method)
+    private void Authorize(HttpContext http, JsonMethod method)
     {
         var isPost = HttpMethods.IsPost(http.Request.Method);
-        if (isPost && (WhyNoPost(http) ?? (Visitors.IsLocalSocket(http) || http.Request.HasJsonContentType() ? null : NoJson)) is { } reason)
+        if (isPost && (FindPostRejection(http) ?? (RequestOrigin.IsLocalSocket(http) || http.Request.HasJsonContentType() ? null : JsonRequiredMessage)) is { } reason)
         {
-            throw Refused(http, method, reason);
+            throw Reject(http, method, reason);
         }
 
         if (!isPost && (method.Changes || !HttpMethods.IsGet(http.Request.Method)))
@@ -104,28 +104,28 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
         }
     }
 
-    private RpcException Refused(HttpContext http, JsonMethod method, string reason)
+    private RpcException Reject(HttpContext http, JsonMethod method, string reason)
     {
         audit.Refused(method.Path, http.Features.Get<RemoteCaller>());
         return new RpcException(new Status(StatusCode.PermissionDenied, reason));
     }
 
     /// <summary>Returns the reason why the caller may not use POST, or null if it may.</summary>
-    private static string? WhyNoPost(HttpContext http)
+    private static string? FindPostRejection(HttpContext http)
     {
-        if (Visitors.IsLocalSocket(http))
+        if (RequestOrigin.IsLocalSocket(http))
         {
             return null;
         }
 
         if (http.Features.Get<RemoteCaller>() is not { } caller)
         {
-            return $"This port accepts only GET, because it cannot identify the caller. {LocalSocket}";
+            return $"This port accepts only GET, because it cannot identify the caller. {LocalSocketHint}";
         }
 
         return caller.MayOperate
             ? null
-            : $"The token of {caller.Name} is read-only and allows only GET. Changes need a token with 'operate' in its line of http_token_file. {LocalSocket}";
+            : $"The token of {caller.Name} is read-only and allows only GET. Changes need a token with 'operate' in its line of http_token_file. {LocalSocketHint}";
     }
 
     private JsonObject List(bool mayChange) => new()

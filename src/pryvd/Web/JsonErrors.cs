@@ -21,7 +21,7 @@ internal static partial class JsonErrors
 
     public static byte[] Text(Status status) => Encoding.UTF8.GetBytes(new JsonObject
     {
-        ["error"] = new JsonObject { ["code"] = Words().Replace(status.StatusCode.ToString(), "_$0").ToUpperInvariant(), ["message"] = status.Detail },
+        ["error"] = new JsonObject { ["code"] = WordBoundary().Replace(status.StatusCode.ToString(), "_$0").ToUpperInvariant(), ["message"] = status.Detail },
     }.ToJsonString(Readable) + "\n");
 
     /// <summary>Writes an error response. The response must not have started yet.</summary>
@@ -48,5 +48,5 @@ internal static partial class JsonErrors
     };
 
     [GeneratedRegex("(?<=[a-z])[A-Z]")]
-    private static partial Regex Words();
+    private static partial Regex WordBoundary();
 }

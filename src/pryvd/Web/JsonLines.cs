@@ -13,20 +13,20 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
     /// <summary>
     /// Request header that asks for an empty line every N seconds. Firewalls drop idle connections without notifying either side.
     /// </summary>
-    private const string PulseHeader = "Pryvd-Pulse";
+    private const string KeepAliveHeader = "Pryvd-Pulse";
 
     private readonly HttpContext _http;
     private readonly Lock _gate = new();
     private readonly PeriodicTimer _timer;
-    private readonly Task _pulsing;
-    private Task _last = Task.CompletedTask;
+    private readonly Task _keepAlive;
+    private Task _lastWrite = Task.CompletedTask;
 
     public JsonLines(HttpContext http)
     {
         _http = http;
-        var isAsked = ushort.TryParse(http.Request.Headers[PulseHeader], NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) && seconds > 0;
-        _timer = new PeriodicTimer(isAsked ? TimeSpan.FromSeconds(seconds) : Timeout.InfiniteTimeSpan);
-        _pulsing = PulseAsync();
+        var isRequested = ushort.TryParse(http.Request.Headers[KeepAliveHeader], NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) && seconds > 0;
+        _timer = new PeriodicTimer(isRequested ? TimeSpan.FromSeconds(seconds) : Timeout.InfiniteTimeSpan);
+        _keepAlive = KeepAliveAsync();
     }
 
     public WriteOptions? WriteOptions { get; set; }
@@ -43,7 +43,7 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
     public async Task EndAsync(Status reason)
     {
         _timer.Dispose();
-        if (_last.IsCompletedSuccessfully)
+        if (_lastWrite.IsCompletedSuccessfully)
         {
             await _http.Response.Body.WriteAsync(JsonErrors.Text(reason), _http.RequestAborted);
         }
@@ -56,26 +56,26 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _timer.Dispose();
-        await _pulsing;
+        await _keepAlive;
     }
 
     /// <summary>
     /// Sends empty lines. None are sent before the response has started, so that an error can still set the HTTP status, or while
     /// the client is behind.
     /// </summary>
-    private async Task PulseAsync()
+    private async Task KeepAliveAsync()
     {
         try
         {
             while (await _timer.WaitForNextTickAsync())
             {
-                if (_http.Response.HasStarted && _last.IsCompletedSuccessfully)
+                if (_http.Response.HasStarted && _lastWrite.IsCompletedSuccessfully)
                 {
                     await SendAsync("\n"u8.ToArray(), _http.RequestAborted);
                 }
             }
         }
-        catch (Exception gone) when (gone is OperationCanceledException or IOException)
+        catch (Exception exception) when (exception is OperationCanceledException or IOException)
         {
             // The client has disconnected, which also ends the stream.
         }
@@ -85,13 +85,13 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
     {
         lock (_gate)
         {
-            return _last = AfterAsync(_last, line, cancel);
+            return _lastWrite = WriteAfterAsync(_lastWrite, line, cancel);
         }
     }
 
-    private async Task AfterAsync(Task former, byte[] line, CancellationToken cancel)
+    private async Task WriteAfterAsync(Task previous, byte[] line, CancellationToken cancel)
     {
-        await former;
+        await previous;
         await _http.Response.Body.WriteAsync(line, cancel);
     }
 }

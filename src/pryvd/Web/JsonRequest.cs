@@ -45,9 +45,9 @@ internal static class JsonRequest
             using var body = new StreamReader(request.Body);
             return await body.ReadToEndAsync(request.HttpContext.RequestAborted);
         }
-        catch (BadHttpRequestException unfit)
+        catch (BadHttpRequestException exception)
         {
-            throw Errors.Invalid($"The request cannot be read: {unfit.Message}");
+            throw Errors.Invalid($"The request cannot be read: {exception.Message}");
         }
     }
 
@@ -57,24 +57,24 @@ internal static class JsonRequest
         {
             return Parser.Parse(json, type);
         }
-        catch (Exception unfit) when (unfit is InvalidProtocolBufferException or InvalidJsonException or ArgumentException)
+        catch (Exception exception) when (exception is InvalidProtocolBufferException or InvalidJsonException or ArgumentException)
         {
-            throw Errors.Invalid($"This is not a valid {type.Name}: {unfit.Message}");
+            throw Errors.Invalid($"This is not a valid {type.Name}: {exception.Message}");
         }
     }
 
     private static void Set(JsonObject json, MessageDescriptor type, string name, string value)
     {
-        var parts = name.Split('.', 2);
-        var field = type.Fields.InDeclarationOrder().FirstOrDefault(known => !known.IsRepeated && (known.JsonName == parts[0] || known.Name == parts[0]));
-        if (field is null || (field.FieldType == FieldType.Message) != (parts.Length == 2))
+        var segments = name.Split('.', 2);
+        var field = type.Fields.InDeclarationOrder().FirstOrDefault(known => !known.IsRepeated && (known.JsonName == segments[0] || known.Name == segments[0]));
+        if (field is null || (field.FieldType == FieldType.Message) != (segments.Length == 2))
         {
             throw Errors.Invalid($"Unknown parameter '{Clip.To(name, 80)}'. Valid parameters: {string.Join(", ", Names(type).DefaultIfEmpty("none"))}.");
         }
 
-        if (parts.Length == 2)
+        if (segments.Length == 2)
         {
-            Set((JsonObject)(json[field.JsonName] ??= new JsonObject()), field.MessageType, parts[1], value);
+            Set((JsonObject)(json[field.JsonName] ??= new JsonObject()), field.MessageType, segments[1], value);
         }
         else
         {

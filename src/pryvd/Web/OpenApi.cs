@@ -17,7 +17,7 @@ internal sealed class OpenApi
     {
     }
 
-    public static string Of(IEnumerable<JsonMethod> methods)
+    public static string Generate(IEnumerable<JsonMethod> methods)
     {
         var document = new OpenApi();
         foreach (var method in methods)
@@ -28,7 +28,7 @@ internal sealed class OpenApi
         return new JsonObject
         {
             ["openapi"] = "3.0.3",
-            ["info"] = new JsonObject { ["title"] = "pryvd", ["version"] = NodeFacts.Version },
+            ["info"] = new JsonObject { ["title"] = "pryvd", ["version"] = LocalNodeInfo.Version },
             ["servers"] = new JsonArray(new JsonObject { ["url"] = "/" }),
             ["security"] = new JsonArray(new JsonObject(), new JsonObject { ["token"] = new JsonArray() }),
             ["paths"] = document._paths,
@@ -48,25 +48,25 @@ internal sealed class OpenApi
             ["tags"] = new JsonArray(method.Path.Split('/')[0]),
             ["responses"] = new JsonObject
             {
-                ["200"] = Answer(method.Streams ? "A message on each line" : "Done", method.Streams ? JsonApi.LinesContentType : JsonApi.ContentType, Of(method.Reply)),
-                ["default"] = Answer("What went wrong", JsonApi.ContentType, Reference("Failure")),
+                ["200"] = Response(method.Streams ? "A message on each line" : "Done", method.Streams ? JsonApi.LinesContentType : JsonApi.ContentType, SchemaOf(method.Reply)),
+                ["default"] = Response("What went wrong", JsonApi.ContentType, Reference("Failure")),
             },
         };
         if (method.NeedsBody)
         {
-            operation["requestBody"] = new JsonObject { ["content"] = Content(JsonApi.ContentType, Of(method.Request)) };
+            operation["requestBody"] = new JsonObject { ["content"] = Content(JsonApi.ContentType, SchemaOf(method.Request)) };
         }
         else
         {
             operation["parameters"] = new JsonArray([.. JsonRequest.Parameters(method.Request)
-                .Select(field => (JsonNode)new JsonObject { ["name"] = field.Name, ["in"] = "query", ["schema"] = Single(field.Field) })]);
+                .Select(field => (JsonNode)new JsonObject { ["name"] = field.Name, ["in"] = "query", ["schema"] = ValueSchema(field.Field) })]);
         }
 
         return operation;
     }
 
     /// <summary>Returns a reference to the schema of a message, which is created on first use.</summary>
-    private JsonObject Of(MessageDescriptor message)
+    private JsonObject SchemaOf(MessageDescriptor message)
     {
         var name = message.FullName[(message.File.Package.Length + 1)..];
         if (!_schemas.ContainsKey(name))
@@ -77,9 +77,9 @@ internal sealed class OpenApi
             {
                 properties[field.JsonName] = field switch
                 {
-                    { IsMap: true } => new JsonObject { ["type"] = "object", ["additionalProperties"] = Single(field.MessageType.FindFieldByName("value")) },
-                    { IsRepeated: true } => new JsonObject { ["type"] = "array", ["items"] = Single(field) },
-                    _ => Single(field),
+                    { IsMap: true } => new JsonObject { ["type"] = "object", ["additionalProperties"] = ValueSchema(field.MessageType.FindFieldByName("value")) },
+                    { IsRepeated: true } => new JsonObject { ["type"] = "array", ["items"] = ValueSchema(field) },
+                    _ => ValueSchema(field),
                 };
             }
         }
@@ -88,9 +88,9 @@ internal sealed class OpenApi
     }
 
     /// <summary>Returns the schema of a single value in protobuf's JSON mapping.</summary>
-    private JsonObject Single(FieldDescriptor field) => field.FieldType switch
+    private JsonObject ValueSchema(FieldDescriptor field) => field.FieldType switch
     {
-        FieldType.Message => Of(field.MessageType),
+        FieldType.Message => SchemaOf(field.MessageType),
         FieldType.Bool => Type("boolean"),
         FieldType.Double or FieldType.Float => Type("number"),
         FieldType.Int32 or FieldType.UInt32 or FieldType.SInt32 or FieldType.Fixed32 or FieldType.SFixed32 => Type("integer"),
@@ -105,7 +105,7 @@ internal sealed class OpenApi
 
     private static JsonObject Content(string type, JsonObject schema) => new() { [type] = new JsonObject { ["schema"] = schema } };
 
-    private static JsonObject Answer(string says, string type, JsonObject schema) => new() { ["description"] = says, ["content"] = Content(type, schema) };
+    private static JsonObject Response(string description, string type, JsonObject schema) => new() { ["description"] = description, ["content"] = Content(type, schema) };
 
     private static JsonObject Failure() => new()
     {

@@ -26,9 +26,9 @@ internal sealed class WebServer : IAsyncDisposable
     private const int MaxConnections = 128;
 
     /// <summary>A client that reads nothing for the grace period is disconnected.</summary>
-    private static readonly MinDataRate SlowestReader = new(bytesPerSecond: 1, gracePeriod: TimeSpan.FromSeconds(60));
+    private static readonly MinDataRate MinReadRate = new(bytesPerSecond: 1, gracePeriod: TimeSpan.FromSeconds(60));
 
-    private static readonly TimeSpan HandshakePatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Lazy<Task<WebApplication>> _app;
 
@@ -40,10 +40,10 @@ internal sealed class WebServer : IAsyncDisposable
     /// <param name="port">Null to serve only the local socket.</param>
     /// <param name="callers">Authenticates callers on other machines; null if the port is local only.</param>
     /// <exception cref="StartupException">The port cannot be bound.</exception>
-    public static async Task<WebServer> StartAsync(PlainConnections connections, WebApplication grpc, NodeMetrics metrics, IPEndPoint? port, Serilog.ILogger log, RemoteCallers? callers = null)
+    public static async Task<WebServer> StartAsync(Http1ConnectionListener connections, WebApplication grpc, NodeMetrics metrics, IPEndPoint? port, Serilog.ILogger log, RemoteAccess? callers = null)
     {
-        var server = new WebServer(() => BeginAsync(connections, grpc, metrics, port, log, callers));
-        connections.Serving = () => server._app.Value;
+        var server = new WebServer(() => StartAppAsync(connections, grpc, metrics, port, log, callers));
+        connections.EnsureServerStarted = () => server._app.Value;
         if (port is not null)
         {
             await server._app.Value;
@@ -57,15 +57,15 @@ internal sealed class WebServer : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await IfRunningAsync(app => app.DisposeAsync().AsTask());
 
-    private static void GivePlaces(ListenOptions listen)
+    private static void LimitConnections(ListenOptions listen)
     {
-        var places = new ConnectionPlaces(MaxConnections);
+        var limiter = new ConnectionLimiter(MaxConnections);
         listen.Use(next => async connection =>
         {
-            using var place = places.Take(() => connection.Abort(new ConnectionAbortedException("This idle connection was closed to admit a new one.")));
-            if (place is not null)
+            using var slot = limiter.TryAcquire(() => connection.Abort(new ConnectionAbortedException("This idle connection was closed to admit a new one.")));
+            if (slot is not null)
             {
-                connection.Features.Set(place);
+                connection.Features.Set(slot);
                 await next(connection);
             }
         });
@@ -79,39 +79,39 @@ internal sealed class WebServer : IAsyncDisposable
         }
     }
 
-    private static async Task<WebApplication> BeginAsync(PlainConnections connections, WebApplication grpc, NodeMetrics metrics, IPEndPoint? port, Serilog.ILogger log, RemoteCallers? callers)
+    private static async Task<WebApplication> StartAppAsync(Http1ConnectionListener connections, WebApplication grpc, NodeMetrics metrics, IPEndPoint? port, Serilog.ILogger log, RemoteAccess? callers)
     {
-        var builder = ServerApp.Begin(log);
+        var builder = ServerApp.CreateBuilder(log);
         builder.Services.AddSingleton<IConnectionListenerFactory>(connections);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.ConfigureEndpointDefaults(listen => listen.Protocols = HttpProtocols.Http1);
             kestrel.Limits.MaxRequestBodySize = MaxBodyBytes;
-            kestrel.Limits.MinResponseDataRate = SlowestReader;
-            kestrel.Listen(connections.EndPoint, GivePlaces);
+            kestrel.Limits.MinResponseDataRate = MinReadRate;
+            kestrel.Listen(connections.EndPoint, LimitConnections);
             if (port is not null)
             {
                 kestrel.Listen(port, listen =>
                 {
-                    GivePlaces(listen);
+                    LimitConnections(listen);
                     if (callers is not null)
                     {
-                        listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => ValueTask.FromResult(callers.Tls), HandshakeTimeout = HandshakePatience });
+                        listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => ValueTask.FromResult(callers.Tls), HandshakeTimeout = HandshakeTimeout });
                     }
                 });
             }
         });
         var app = builder.Build();
-        app.Run(new WebDoor(JsonApi.Of(grpc), metrics, callers).AnswerAsync);
+        app.Run(new HttpRequestRouter(JsonApi.Create(grpc), metrics, callers).HandleAsync);
         try
         {
             await app.StartAsync();
             return app;
         }
-        catch (IOException taken)
+        catch (IOException exception)
         {
             await app.DisposeAsync();
-            throw new StartupException($"The HTTP port {port} cannot be bound: {taken.Message} Stop what uses it, or choose another with --http.", taken);
+            throw new StartupException($"The HTTP port {port} cannot be bound: {exception.Message} Stop what uses it, or choose another with --http.", exception);
         }
     }
 }

@@ -7,8 +7,8 @@ internal sealed class CollectBench(BenchOptions options, TextWriter output)
 {
     private const int Times = 40;
     private const string Yaml = "component: beat\ncommand: [/bin/sh, -c, \"i=0; while :; do echo $i; i=$((i+1)); sleep 0.27; done\"]\nconstraints: [{ tag: node, is: n2 }]\n";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(2);
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -24,14 +24,14 @@ internal sealed class CollectBench(BenchOptions options, TextWriter output)
             times.Add((TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() - last) / 1_000.0);
         }
 
-        output.WriteLine($"From a line of an instance to a search on another node that finds it, three nodes on one machine: {Spread.Of(times)}");
+        output.WriteLine($"From a line of an instance to a search on another node that finds it, three nodes on one machine: {Spread.Format(times)}");
     }
 
     /// <summary>Waits for a newer log line and returns its timestamp.</summary>
-    private static async Task<long> NextAsync(NodeProcess node, long formerMs, CancellationToken stop)
+    private static async Task<long> NextAsync(NodeProcess node, long previousMs, CancellationToken stop)
     {
         var newest = 0L;
-        await Until.HoldsAsync("another line is found", async () => (newest = await NewestAsync(node, stop)) > formerMs, Patience, stop, Pace);
+        await Until.HoldsAsync("another line is found", async () => (newest = await NewestAsync(node, stop)) > previousMs, Timeout, stop, PollInterval);
         return newest;
     }
 

@@ -13,7 +13,7 @@ internal sealed class FailoverBench(BenchOptions options, TextWriter output)
 {
     private const string Yaml = "component: mover\ncommand: [sleep, \"1000000\"]\nhome: anywhere\nchecks:\n  - command: [\"true\"]\n    every: 1s\n";
     private const string Instance = "mover/0";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -23,7 +23,7 @@ internal sealed class FailoverBench(BenchOptions options, TextWriter output)
             foreach (var (name, isKill, leads) in ((string, bool, bool)[])[("kill -9 of all", true, false), ("SIGSTOP of all", false, false), ("kill -9 of all, it led", true, true)])
             {
                 var times = await TimesAsync(deadTimeoutMs, isKill, leads, stop);
-                output.WriteLine($"  dead timeout {deadTimeoutMs / 1_000.0,3} s, {name,-24} {Spread.Of(times)}");
+                output.WriteLine($"  dead timeout {deadTimeoutMs / 1_000.0,3} s, {name,-24} {Spread.Format(times)}");
             }
         }
 
@@ -48,36 +48,36 @@ internal sealed class FailoverBench(BenchOptions options, TextWriter output)
     private static async Task<double> OnceAsync(Nodes nodes, bool isKill, bool leads, CancellationToken stop)
     {
         await nodes.ReadyAsync(stop);
-        var holder = await HolderAsync(nodes, stop);
-        await LeadershipAsync(nodes, holder, leads, stop);
-        var witness = nodes.All.First(node => node != holder);
+        var host = await FindHostAsync(nodes, stop);
+        await ArrangeLeadershipAsync(nodes, host, leads, stop);
+        var witness = nodes.All.First(node => node != host);
         using var watch = new Pryv.V1.Components.ComponentsClient(witness.Channel).WatchInstances(new WatchInstancesRequest { Component = "mover" }, cancellationToken: stop);
-        var moved = MovedAsync(watch.ResponseStream, holder.Name, stop);
+        var moved = WaitForMoveAsync(watch.ResponseStream, host.Name, stop);
 
         var died = Stopwatch.GetTimestamp();
         if (isKill)
         {
-            holder.KillAll();
+            host.KillAll();
         }
         else
         {
-            holder.SuspendAll();
+            host.SuspendAll();
         }
 
-        var seen = await moved.WaitAsync(Patience, stop);
+        var healthyAt = await moved.WaitAsync(Timeout, stop);
         if (isKill)
         {
-            await holder.StartAsync(stop);
+            await host.StartAsync(stop);
         }
         else
         {
-            holder.ResumeAll();
+            host.ResumeAll();
         }
 
-        return Stopwatch.GetElapsedTime(died, seen).TotalSeconds;
+        return Stopwatch.GetElapsedTime(died, healthyAt).TotalSeconds;
     }
 
-    private static async Task<long> MovedAsync(IAsyncStreamReader<InstanceChange> changes, string from, CancellationToken stop)
+    private static async Task<long> WaitForMoveAsync(IAsyncStreamReader<InstanceChange> changes, string from, CancellationToken stop)
     {
         while (await changes.MoveNext(stop))
         {
@@ -90,9 +90,9 @@ internal sealed class FailoverBench(BenchOptions options, TextWriter output)
         throw new BenchException("the watch ended");
     }
 
-    private static async Task<NodeProcess> HolderAsync(Nodes nodes, CancellationToken stop)
+    private static async Task<NodeProcess> FindHostAsync(Nodes nodes, CancellationToken stop)
     {
-        NodeProcess? holder = null;
+        NodeProcess? host = null;
         await Until.HoldsAsync("the instance is healthy", async () =>
         {
             try
@@ -100,37 +100,37 @@ internal sealed class FailoverBench(BenchOptions options, TextWriter output)
                 var reply = await new Pryv.V1.Components.ComponentsClient(nodes.All[0].Channel).GetComponentAsync(
                     new GetComponentRequest { Name = "mover", Mode = new ReadMode() }, deadline: DateTime.UtcNow.AddSeconds(2));
                 var instance = reply.Component.Instances.SingleOrDefault(item => item.Id == Instance && item.State == "healthy");
-                holder = nodes.All.SingleOrDefault(node => node.Name == instance?.Node);
-                return holder is not null;
+                host = nodes.All.SingleOrDefault(node => node.Name == instance?.Node);
+                return host is not null;
             }
             catch (RpcException)
             {
                 return false;
             }
-        }, Patience, stop);
-        return holder!;
+        }, Timeout, stop);
+        return host!;
     }
 
     /// <summary>
     /// Moves leadership to or away from the instance's node. After a transfer, waits longer than the dead timeout, because a new
     /// leader waits that long before it declares a node dead.
     /// </summary>
-    private static async Task LeadershipAsync(Nodes nodes, NodeProcess holder, bool leads, CancellationToken stop)
+    private static async Task ArrangeLeadershipAsync(Nodes nodes, NodeProcess host, bool leads, CancellationToken stop)
     {
         var isMoved = false;
         await Until.HoldsAsync("leadership is where it is to be", async () =>
         {
-            var leader = await Nodes.LeaderAsync(holder);
-            if (leader == holder.Name == leads && leader.Length > 0)
+            var leader = await Nodes.LeaderAsync(host);
+            if (leader == host.Name == leads && leader.Length > 0)
             {
                 return true;
             }
 
             isMoved = true;
-            var to = leads ? holder.Name : nodes.All.First(node => node != holder).Name;
+            var to = leads ? host.Name : nodes.All.First(node => node != host).Name;
             try
             {
-                await nodes.CliAsync(holder, ["raft", "transfer", to], stop);
+                await nodes.CliAsync(host, ["raft", "transfer", to], stop);
             }
             catch (BenchException)
             {
@@ -138,7 +138,7 @@ internal sealed class FailoverBench(BenchOptions options, TextWriter output)
             }
 
             return false;
-        }, Patience, stop);
+        }, Timeout, stop);
         await Task.Delay(isMoved ? TimeSpan.FromSeconds(6) : TimeSpan.FromSeconds(1), stop);
     }
 }

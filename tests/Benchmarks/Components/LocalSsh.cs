@@ -8,7 +8,7 @@ namespace Benchmarks.Components;
 /// <summary>Runs a temporary ssh server on the loopback interface and copies directories through it with rsync.</summary>
 internal sealed class LocalSsh : IDisposable
 {
-    private static readonly int Port = FreePort.At("127.0.0.1");
+    private static readonly int Port = FreePort.Find("127.0.0.1");
 
     private readonly string _folder;
     private readonly Process _server;
@@ -26,10 +26,10 @@ internal sealed class LocalSsh : IDisposable
     public async Task<double> CopyAsync(string from, CancellationToken stop)
     {
         var to = $"{_folder}/copy";
-        var began = Stopwatch.GetTimestamp();
+        var started = Stopwatch.GetTimestamp();
         using var copy = Run("rsync", "-aHAXS", "--numeric-ids", "-e", $"ssh -p {Port} -i {_folder}/key -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR", $"{from}/", $"127.0.0.1:{to}/");
         await copy.WaitForExitAsync(stop);
-        var took = Stopwatch.GetElapsedTime(began).TotalSeconds;
+        var took = Stopwatch.GetElapsedTime(started).TotalSeconds;
         Directory.Delete(to, recursive: true);
 
         // rsync exits with 23 or 24 if a file grew while it was being read.

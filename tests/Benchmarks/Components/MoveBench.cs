@@ -13,7 +13,7 @@ internal sealed class MoveBench(BenchOptions options, TextWriter output)
     private const string Yaml = "component: data\ncommand: [/bin/sh, -c, 'while :; do date +%s%N >> \"$PRYVD_DATA/beats\"; sleep 0.01; done']\n";
     private const int Files = 2_000;
     private const int FileBytes = 1 << 20;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -22,21 +22,21 @@ internal sealed class MoveBench(BenchOptions options, TextWriter output)
         var first = nodes.All[0];
         await new Pryv.V1.Components.ComponentsClient(first.Channel).ApplyComponentsAsync(
             new ApplyComponentsRequest { Files = { new ComponentFile { Name = "data.yaml", Yaml = Yaml } } }, deadline: DateTime.UtcNow.AddSeconds(30), cancellationToken: stop);
-        await Until.HoldsAsync("the instance runs", () => Task.FromResult(HomeOf(nodes) is { } home && File.Exists(Path.Combine(home, "beats"))), Patience, stop);
+        await Until.HoldsAsync("the instance runs", () => Task.FromResult(HomeOf(nodes) is { } home && File.Exists(Path.Combine(home, "beats"))), Timeout, stop);
         Fill(HomeOf(nodes)!);
         var (moves, copies, gaps) = (new List<double>(), new List<double>(), new List<double>());
         for (var pair = 0; pair < options.Pairs; pair++)
         {
             copies.Add(await ssh.CopyAsync(HomeOf(nodes)!, stop));
-            var began = Stopwatch.GetTimestamp();
+            var started = Stopwatch.GetTimestamp();
             await MoveAsync(first, stop);
-            moves.Add(Stopwatch.GetElapsedTime(began).TotalSeconds);
+            moves.Add(Stopwatch.GetElapsedTime(started).TotalSeconds);
             gaps.Add(LongestGap(Path.Combine(HomeOf(nodes)!, "beats")));
         }
 
-        output.WriteLine($"{Files} files of {FileBytes >> 20} MiB to another node, with the start there: {Spread.Of(moves)}");
-        output.WriteLine($"The same folder by rsync over ssh on the loopback: {Spread.Of(copies)}");
-        output.WriteLine($"The instance did not run for: {Spread.Of(gaps)}");
+        output.WriteLine($"{Files} files of {FileBytes >> 20} MiB to another node, with the start there: {Spread.Format(moves)}");
+        output.WriteLine($"The same folder by rsync over ssh on the loopback: {Spread.Format(copies)}");
+        output.WriteLine($"The instance did not run for: {Spread.Format(gaps)}");
     }
 
     /// <summary>Returns the home that is in use. The source node of a move may not have renamed its old copy yet.</summary>

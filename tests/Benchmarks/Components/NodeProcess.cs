@@ -17,7 +17,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     private const int Sigkill = 9;
     private const int Sigcont = 18;
     private const int Sigstop = 19;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly Daemon _daemon;
     private readonly string _data;
@@ -52,7 +52,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     public async Task StartAsync(CancellationToken stop)
     {
         _daemon.Start();
-        await Until.HoldsAsync($"the daemon of {Name} answers", AnswersAsync, Patience, stop);
+        await Until.HoldsAsync($"the daemon of {Name} answers", AnswersAsync, Timeout, stop);
     }
 
     /// <summary>Simulates a power loss: sends SIGKILL to the daemon, the guard and all instances.</summary>
@@ -60,13 +60,13 @@ internal sealed class NodeProcess : IAsyncDisposable
     {
         var others = Pids();
         _daemon.Kill();
-        others.ForEach(pid => SendTo(pid, Sigkill));
+        others.ForEach(pid => SendSignal(pid, Sigkill));
     }
 
     /// <summary>Simulates a frozen machine: sends SIGSTOP to all processes of the node.</summary>
-    public void SuspendAll() => Pids().ForEach(pid => SendTo(pid, Sigstop));
+    public void SuspendAll() => Pids().ForEach(pid => SendSignal(pid, Sigstop));
 
-    public void ResumeAll() => Pids().ForEach(pid => SendTo(pid, Sigcont));
+    public void ResumeAll() => Pids().ForEach(pid => SendSignal(pid, Sigcont));
 
     /// <summary>Returns the total proportional set size (PSS) of the node's processes, in megabytes (10^6 bytes).</summary>
     public double ProportionalMegabytes() => Pids().Sum(pid => Kilobytes(pid, "Pss:")) * 1024 / 1e6;
@@ -75,14 +75,14 @@ internal sealed class NodeProcess : IAsyncDisposable
     public TimeSpan ProcessorTime()
     {
         const int ticksPerSecond = 100;
-        return TimeSpan.FromSeconds((double)Pids().Sum(pid => ProcFiles.Read(pid, "stat").Split(')')[^1].Split(' ', StringSplitOptions.RemoveEmptyEntries) is { Length: > 14 } words
-            ? words[11..15].Sum(word => long.Parse(word, CultureInfo.InvariantCulture)) : 0) / ticksPerSecond);
+        return TimeSpan.FromSeconds((double)Pids().Sum(pid => ProcFiles.Read(pid, "stat").Split(')')[^1].Split(' ', StringSplitOptions.RemoveEmptyEntries) is { Length: > 14 } fields
+            ? fields[11..15].Sum(column => long.Parse(column, CultureInfo.InvariantCulture)) : 0) / ticksPerSecond);
     }
 
     public ValueTask DisposeAsync()
     {
         Channel.Dispose();
-        Pids().ForEach(pid => SendTo(pid, Sigkill));
+        Pids().ForEach(pid => SendSignal(pid, Sigkill));
         return _daemon.DisposeAsync();
     }
 
@@ -110,5 +110,5 @@ internal sealed class NodeProcess : IAsyncDisposable
         .Sum(line => long.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture));
 
     [DllImport("libc", EntryPoint = "kill")]
-    private static extern int SendTo(int process, int signal);
+    private static extern int SendSignal(int process, int signal);
 }

@@ -7,27 +7,27 @@ namespace Benchmarks.Components;
 /// <summary>A cluster of real daemons on this machine. Disposing it kills the daemons and everything they run.</summary>
 internal sealed class Nodes : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(120);
 
     private readonly string _program;
     private readonly string _folder;
-    private readonly bool _withPage;
+    private readonly bool _withDashboard;
 
-    private Nodes(string program, string folder, int count, bool withPage)
+    private Nodes(string program, string folder, int count, bool withDashboard)
     {
-        (_program, _folder, _withPage) = (program, folder, withPage);
-        All = [.. Enumerable.Range(1, count).Select(Make)];
+        (_program, _folder, _withDashboard) = (program, folder, withDashboard);
+        All = [.. Enumerable.Range(1, count).Select(CreateNode)];
     }
 
     public IReadOnlyList<NodeProcess> All { get; }
 
     /// <summary>Forms the cluster as an operator would: run, init, then a token and a join for each other node.</summary>
-    public static async Task<Nodes> FormAsync(string program, string directory, int count, CancellationToken stop, bool withPage = false)
+    public static async Task<Nodes> FormAsync(string program, string directory, int count, CancellationToken stop, bool withDashboard = false)
     {
         // Keep the path short: a Unix socket path is limited to 107 bytes.
         var folder = Path.Combine(directory, $"n{Environment.ProcessId}-{Random.Shared.Next(1_000)}");
         Directory.CreateDirectory(folder);
-        var nodes = new Nodes(program, folder, count, withPage);
+        var nodes = new Nodes(program, folder, count, withDashboard);
         try
         {
             await nodes.All[0].StartAsync(stop);
@@ -61,7 +61,7 @@ internal sealed class Nodes : IAsyncDisposable
         {
             return false;
         }
-    }, Patience, stop);
+    }, Timeout, stop);
 
     /// <summary>Name of the leader as a node sees it.</summary>
     public static async Task<string> LeaderAsync(NodeProcess node) =>
@@ -77,18 +77,18 @@ internal sealed class Nodes : IAsyncDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    private NodeProcess Make(int number)
+    private NodeProcess CreateNode(int number)
     {
         var (name, address) = ($"n{number}", $"127.0.{1 + (number / 200)}.{1 + (number % 200)}");
-        return new NodeProcess(_program, _folder, name, $"{address}:{FreePort.At(address)}", _withPage ? $"{address}:{FreePort.At(address)}" : "");
+        return new NodeProcess(_program, _folder, name, $"{address}:{FreePort.Find(address)}", _withDashboard ? $"{address}:{FreePort.Find(address)}" : "");
     }
 
     private async Task JoinAsync(NodeProcess node, CancellationToken stop)
     {
         await node.StartAsync(stop);
-        using var made = JsonDocument.Parse(await CliAsync(All[0], ["token", "create", "-o", "json"], stop));
+        using var created = JsonDocument.Parse(await CliAsync(All[0], ["token", "create", "-o", "json"], stop));
         var file = Path.Combine(_folder, $"{node.Name}.token");
-        await File.WriteAllTextAsync(file, made.RootElement.GetProperty("token").GetString(), stop);
+        await File.WriteAllTextAsync(file, created.RootElement.GetProperty("token").GetString(), stop);
         await CliAsync(node, ["join", All[0].Address, "--token-file", file], stop);
     }
 }

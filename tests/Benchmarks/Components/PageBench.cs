@@ -15,10 +15,10 @@ internal sealed class PageBench(NodeProcess leader, TextWriter output)
     private const int Pages = 10;
     private const int Rounds = 3;
     private const int Changes = 10;
-    private static readonly TimeSpan Span = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan ScrapePause = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ScrapeInterval = TimeSpan.FromSeconds(15);
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -52,7 +52,7 @@ internal sealed class PageBench(NodeProcess leader, TextWriter output)
             }
         }
 
-        output.WriteLine($"  {Pages} dashboards and a scrape every {ScrapePause.TotalSeconds:F0} s: leader {Median.Of(with):F1} % of one core instead of {Median.Of(without):F1} % ({string.Join(", ", without.Zip(with, (one, other) => $"{other - one:+0.0;-0.0}"))})");
+        output.WriteLine($"  {Pages} dashboards and a scrape every {ScrapeInterval.TotalSeconds:F0} s: leader {Median.Of(with):F1} % of one core instead of {Median.Of(without):F1} % ({string.Join(", ", without.Zip(with, (one, other) => $"{other - one:+0.0;-0.0}"))})");
         output.WriteLine($"  from a variable that is set to the page that shows it: {await DelayAsync(browser, stop):F2} s");
     }
 
@@ -60,16 +60,16 @@ internal sealed class PageBench(NodeProcess leader, TextWriter output)
     {
         var page = await browser.NewPageAsync();
         await page.GoToAsync($"http://{leader.Http}/");
-        await page.WaitForFunctionAsync("() => document.querySelectorAll('.row').length > 5", new WaitForFunctionOptions { Timeout = (int)Patience.TotalMilliseconds });
+        await page.WaitForFunctionAsync("() => document.querySelectorAll('.row').length > 5", new WaitForFunctionOptions { Timeout = (int)WaitTimeout.TotalMilliseconds });
         return page;
     }
 
     /// <summary>Returns the leader's CPU usage, in percent of one core.</summary>
     private async Task<double> CostAsync(CancellationToken stop)
     {
-        await Task.Delay(Settling, stop);
+        await Task.Delay(SettleTime, stop);
         var (before, since) = (leader.Daemon.ProcessorTime(), Stopwatch.GetTimestamp());
-        await Task.Delay(Span, stop);
+        await Task.Delay(Duration, stop);
         return (leader.Daemon.ProcessorTime() - before) / Stopwatch.GetElapsedTime(since) * 100;
     }
 
@@ -79,7 +79,7 @@ internal sealed class PageBench(NodeProcess leader, TextWriter output)
         while (true)
         {
             await client.GetStringAsync(new Uri($"http://{leader.Http}/metrics"), stop);
-            await Task.Delay(ScrapePause, stop);
+            await Task.Delay(ScrapeInterval, stop);
         }
     }
 
@@ -91,10 +91,10 @@ internal sealed class PageBench(NodeProcess leader, TextWriter output)
         var times = new List<double>();
         for (var value = 1; value <= Changes; value++)
         {
-            var began = Stopwatch.GetTimestamp();
+            var started = Stopwatch.GetTimestamp();
             await vars.SetVarsAsync(new SetVarsRequest { Vars = { new VarAssignment { Key = "seen", Json = $"\"value {value}\"" } } }, cancellationToken: stop);
-            await page.WaitForFunctionAsync($"() => document.body.textContent.includes('\"value {value}\"')", new WaitForFunctionOptions { Timeout = (int)Patience.TotalMilliseconds });
-            times.Add(Stopwatch.GetElapsedTime(began).TotalSeconds);
+            await page.WaitForFunctionAsync($"() => document.body.textContent.includes('\"value {value}\"')", new WaitForFunctionOptions { Timeout = (int)WaitTimeout.TotalMilliseconds });
+            times.Add(Stopwatch.GetElapsedTime(started).TotalSeconds);
         }
 
         return Median.Of(times);

@@ -22,29 +22,29 @@ internal static class RenderBench
     public static async Task RunAsync(TextWriter output, CancellationToken stop)
     {
         var state = PlannerBench.Full(Nodes);
-        var orders = state.Running.Assignments.All.Select(held => held with { Spec = held.Spec with { Files = [File] } }).ToList();
-        var secrets = new OpenedSecrets((_, _) => throw new InvalidOperationException("there is no secret"));
+        var assignments = state.Running.Assignments.All.Select(item => item with { Spec = item.Spec with { Files = [File] } }).ToList();
+        var secrets = new SecretCache((_, _) => throw new InvalidOperationException("there is no secret"));
         var times = new List<double>();
-        ClusterFacts? facts = null;
+        TemplateData? cluster = null;
         for (var round = 0; round <= Rounds; round++)
         {
-            var began = Stopwatch.GetTimestamp();
-            facts = new ClusterFacts(state with { Vars = state.Vars.Put(Value(round)) }, Self(state), facts);
-            foreach (var order in orders)
+            var started = Stopwatch.GetTimestamp();
+            cluster = new TemplateData(state with { Vars = state.Vars.Put(Value(round)) }, Self(state), cluster);
+            foreach (var assignment in assignments)
             {
-                await new Reading(order, facts, secrets).RenderAsync(File, stop);
+                await new ConfigurationLoader(assignment, cluster, secrets).RenderAsync(File, stop);
             }
 
             // The first round includes JIT compilation and is not counted.
-            times.AddRange(round == 0 ? [] : [Stopwatch.GetElapsedTime(began).TotalSeconds]);
+            times.AddRange(round == 0 ? [] : [Stopwatch.GetElapsedTime(started).TotalSeconds]);
         }
 
-        output.WriteLine($"Rendering the files of {orders.Count} instances on one node after one variable changed, without writing them: {Spread.Of(times)}");
+        output.WriteLine($"Rendering the files of {assignments.Count} instances on one node after one variable changed, without writing them: {Spread.Format(times)}");
     }
 
     private static AgentSelf Self(ClusterState state)
     {
-        var node = state.Nodes.Living.First();
+        var node = state.Nodes.Active.First();
         return new AgentSelf(node.Id, "run", node.Name, node.Datacenter, node.Host, "/run/pryvd/pryvd.sock", new AgentPaths("/var/lib/pryvd"));
     }
 

@@ -17,7 +17,7 @@ namespace Benchmarks.Components;
 /// </summary>
 internal sealed class Reporter : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
     private readonly string _node;
     private readonly ReportCounts _counts;
@@ -26,7 +26,7 @@ internal sealed class Reporter : IAsyncDisposable
     private readonly ForwardLinks _forwarding;
     private readonly IReadOnlyList<(string Node, string Address)> _members;
     private readonly string _run = Guid.NewGuid().ToString("N");
-    private IReadOnlyList<Held> _held = [];
+    private IReadOnlyList<AssignedInstance> _assigned = [];
     private long _sequence;
     private AgentReportReply _last = new() { IntervalMs = 1_000, Applied = 1 };
 
@@ -39,8 +39,8 @@ internal sealed class Reporter : IAsyncDisposable
     }
 
     /// <summary>An instance that is assigned to this node.</summary>
-    /// <param name="IsSaid">True if the cluster has recorded the instance as healthy.</param>
-    public sealed record Held(string Component, int Ordinal, long Generation, bool IsSaid);
+    /// <param name="IsRecorded">True if the cluster has recorded the instance as healthy.</param>
+    public sealed record AssignedInstance(string Component, int Ordinal, long Generation, bool IsRecorded);
 
     public string Name { get; }
 
@@ -52,7 +52,7 @@ internal sealed class Reporter : IAsyncDisposable
         {
             ProtocolVersion = PeerProtocol.Version,
             Token = token,
-            CertificateRequest = ByteString.CopyFrom(NodeRequest.Create(key)),
+            CertificateRequest = ByteString.CopyFrom(NodeCertificateRequest.Create(key)),
             Node = new NodeRecord
             {
                 Name = name,
@@ -71,7 +71,7 @@ internal sealed class Reporter : IAsyncDisposable
         return new Reporter(name, admitted, bare.CopyWithPrivateKey(key), members, counts);
     }
 
-    public void Hold(IReadOnlyList<Held> held) => Volatile.Write(ref _held, held);
+    public void Assign(IReadOnlyList<AssignedInstance> assigned) => Volatile.Write(ref _assigned, assigned);
 
     /// <summary>Sends reports until cancelled. The first report is sent at some point within the first interval.</summary>
     public async Task RunAsync(double phase, CancellationToken stop)
@@ -79,12 +79,12 @@ internal sealed class Reporter : IAsyncDisposable
         await Task.Delay(TimeSpan.FromSeconds(phase), stop);
         for (var at = 0; !stop.IsCancellationRequested; at = (at + 1) % _members.Count)
         {
-            await ReportToAsync(new PeerAt(_members[at].Node, _members[at].Address), stop);
+            await ReportToAsync(new PeerEndpoint(_members[at].Node, _members[at].Address), stop);
         }
     }
 
     /// <summary>Sends reports to a member until the member replies that it is not the leader.</summary>
-    private async Task ReportToAsync(PeerAt member, CancellationToken stop)
+    private async Task ReportToAsync(PeerEndpoint member, CancellationToken stop)
     {
         for (var isAnswered = true; isAnswered;)
         {
@@ -102,14 +102,14 @@ internal sealed class Reporter : IAsyncDisposable
         return ValueTask.CompletedTask;
     }
 
-    private async Task<bool> ReportAsync(PeerAt member, CancellationToken stop)
+    private async Task<bool> ReportAsync(PeerEndpoint member, CancellationToken stop)
     {
         _sequence++;
         var report = new ForwardRequest { Method = "/pryv.internal.v1.Peer/ReportAgent", Request = Report().ToByteString(), Actor = new Actor { Node = Name, Uid = -1 } };
         ForwardReply answer;
         try
         {
-            answer = await _forwarding.CallAsync(member, report, CallPatience.For(Patience, Task.Delay(Timeout.Infinite, stop), stop));
+            answer = await _forwarding.CallAsync(member, report, CallDeadline.For(CallTimeout, Task.Delay(Timeout.Infinite, stop), stop));
         }
         catch (Exception lost) when (lost is RpcException or TimeoutException && !stop.IsCancellationRequested)
         {
@@ -134,12 +134,12 @@ internal sealed class Reporter : IAsyncDisposable
             Score = 80 + Random.Shared.Next(20),
             Applied = _last.Applied,
         };
-        foreach (var held in Volatile.Read(ref _held))
+        foreach (var assigned in Volatile.Read(ref _assigned))
         {
-            report.Claims.Add(new LeaseClaim { Component = held.Component, Ordinal = held.Ordinal, Generation = held.Generation });
-            if (!held.IsSaid)
+            report.Claims.Add(new LeaseClaim { Component = assigned.Component, Ordinal = assigned.Ordinal, Generation = assigned.Generation });
+            if (!assigned.IsRecorded)
             {
-                report.Statuses.Add(new StatusRecord { Component = held.Component, Ordinal = held.Ordinal, Generation = held.Generation, SpecVersion = 1, State = "healthy" });
+                report.Statuses.Add(new StatusRecord { Component = assigned.Component, Ordinal = assigned.Ordinal, Generation = assigned.Generation, SpecVersion = 1, State = "healthy" });
             }
         }
 

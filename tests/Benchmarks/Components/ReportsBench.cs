@@ -15,15 +15,15 @@ internal sealed class ReportsBench(BenchOptions options, TextWriter output)
     private const int Components = 10;
     private const int PerComponent = 1_000;
     private const int Batch = 20;
-    private static readonly TimeSpan Span = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(300);
+    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(300);
 
     private readonly ReportCounts _counts = new();
 
     public async Task RunAsync(CancellationToken stop)
     {
         output.WriteLine($"{Reporters:N0} nodes report to a leader; three daemons, one machine; load when it began: {File.ReadAllText("/proc/loadavg").Trim()}");
-        await using var nodes = await Nodes.FormAsync(options.Pryvd, options.Directory, 3, stop, withPage: true);
+        await using var nodes = await Nodes.FormAsync(options.Pryvd, options.Directory, 3, stop, withDashboard: true);
         var reporters = await JoinAsync(nodes, stop);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var running = reporters.Select(reporter => reporter.RunAsync(Random.Shared.NextDouble(), ending.Token)).ToList();
@@ -58,7 +58,7 @@ internal sealed class ReportsBench(BenchOptions options, TextWriter output)
 
     private async Task<List<Reporter>> JoinAsync(Nodes nodes, CancellationToken stop)
     {
-        var began = Stopwatch.GetTimestamp();
+        var started = Stopwatch.GetTimestamp();
         var listed = await new Pryv.V1.Nodes.NodesClient(nodes.All[0].Channel).ListNodesAsync(new ListNodesRequest { Mode = new ReadMode() }, deadline: DateTime.UtcNow.AddSeconds(5), cancellationToken: stop);
         var members = nodes.All.Select(node => (listed.Nodes.Single(item => item.Name == node.Name).Id, node.Address)).ToList();
         var tokens = new Tokens.TokensClient(nodes.All[0].Channel);
@@ -72,7 +72,7 @@ internal sealed class ReportsBench(BenchOptions options, TextWriter output)
             })));
         }
 
-        output.WriteLine($"  {Reporters:N0} nodes admitted, each with its token and certificate, in {Stopwatch.GetElapsedTime(began).TotalSeconds:F1} s");
+        output.WriteLine($"  {Reporters:N0} nodes admitted, each with its token and certificate, in {Stopwatch.GetElapsedTime(started).TotalSeconds:F1} s");
         return reporters;
     }
 
@@ -81,17 +81,17 @@ internal sealed class ReportsBench(BenchOptions options, TextWriter output)
         await Task.WhenAll(running.Where(reporter => reporter.IsCompleted));
         var listed = await new Pryv.V1.Nodes.NodesClient(nodes.All[0].Channel).ListNodesAsync(new ListNodesRequest { Mode = new ReadMode() }, deadline: DateTime.UtcNow.AddSeconds(10), cancellationToken: stop);
         return listed.Nodes.Count(node => node.State == "ready") == Reporters + 3;
-    }, Patience, stop, pace: TimeSpan.FromMilliseconds(500));
+    }, Timeout, stop, interval: TimeSpan.FromMilliseconds(500));
 
     private async Task CostAsync(string what, Nodes nodes, CancellationToken stop)
     {
         await Task.Delay(TimeSpan.FromSeconds(10), stop);
         var leader = await LeaderOf(nodes);
         var (before, others, counts, since) = (leader.Daemon.ProcessorTime(), Others(), _counts.Now, Stopwatch.GetTimestamp());
-        await Task.Delay(Span, stop);
+        await Task.Delay(Duration, stop);
         var (now, seconds) = (_counts.Now, Stopwatch.GetElapsedTime(since).TotalSeconds);
         output.WriteLine(
-            $"  {what}: {(now.Answered - counts.Answered) / seconds:F0} reports a second answered ({now.Refused - counts.Refused} refused{(now.Refused > counts.Refused ? $": {_counts.Refusal}" : "")}), {(now.Bytes - counts.Bytes) / seconds / 1000:F0} kB/s, "
+            $"  {what}: {(now.Answered - counts.Answered) / seconds:F0} reports a second answered ({now.Refused - counts.Refused} refused{(now.Refused > counts.Refused ? $": {_counts.LastRejection}" : "")}), {(now.Bytes - counts.Bytes) / seconds / 1000:F0} kB/s, "
             + $"leader {(leader.Daemon.ProcessorTime() - before).TotalSeconds / seconds * 100:F1} % of one core, each follower {(Others() - others).TotalSeconds / seconds * 50:F1} %");
 
         TimeSpan Others() => new(nodes.All.Where(node => node != leader).Sum(node => node.Daemon.ProcessorTime().Ticks));
@@ -108,12 +108,12 @@ internal sealed class ReportsBench(BenchOptions options, TextWriter output)
         var watcher = nodes.All.First(node => node != leader);
         using var watch = new Pryv.V1.Components.ComponentsClient(watcher.Channel).WatchInstances(new WatchInstancesRequest(), cancellationToken: stop);
         var following = FollowAsync(watch.ResponseStream, reporters, stop);
-        var began = Stopwatch.GetTimestamp();
+        var started = Stopwatch.GetTimestamp();
         await new Pryv.V1.Components.ComponentsClient(leader.Channel).ApplyComponentsAsync(new ApplyComponentsRequest { Files = { files } }, deadline: DateTime.UtcNow.AddSeconds(30), cancellationToken: stop);
-        var (placed, healthy) = await following.WaitAsync(Patience, stop);
-        var seconds = Stopwatch.GetElapsedTime(began, placed).TotalSeconds;
+        var (placed, healthy) = await following.WaitAsync(Timeout, stop);
+        var seconds = Stopwatch.GetElapsedTime(started, placed).TotalSeconds;
         output.WriteLine($"  {Components * PerComponent:N0} instances placed durably on three members, from the apply to the last seen on a follower: {seconds:F2} s, {Components * PerComponent / seconds:N0} placements a second (Nomad's C1M: 3,750)");
-        output.WriteLine($"  and all recorded as healthy after {Stopwatch.GetElapsedTime(began, healthy).TotalSeconds:F2} s");
+        output.WriteLine($"  and all recorded as healthy after {Stopwatch.GetElapsedTime(started, healthy).TotalSeconds:F2} s");
     }
 
     /// <summary>
@@ -122,7 +122,7 @@ internal sealed class ReportsBench(BenchOptions options, TextWriter output)
     private static async Task<(long Placed, long Healthy)> FollowAsync(IAsyncStreamReader<InstanceChange> changes, List<Reporter> reporters, CancellationToken stop)
     {
         var byName = reporters.ToDictionary(reporter => reporter.Name);
-        var held = reporters.ToDictionary(reporter => reporter.Name, _ => new Dictionary<string, Reporter.Held>(StringComparer.Ordinal));
+        var assigned = reporters.ToDictionary(reporter => reporter.Name, _ => new Dictionary<string, Reporter.AssignedInstance>(StringComparer.Ordinal));
         var (healthy, placed, all) = (new HashSet<string>(StringComparer.Ordinal), 0L, new HashSet<string>(StringComparer.Ordinal));
         while (healthy.Count < Components * PerComponent && await changes.MoveNext(stop))
         {
@@ -131,9 +131,9 @@ internal sealed class ReportsBench(BenchOptions options, TextWriter output)
                 continue;
             }
 
-            var parts = instance.Id.Split('/');
-            held[instance.Node][instance.Id] = new Reporter.Held(parts[0], int.Parse(parts[1], System.Globalization.CultureInfo.InvariantCulture), instance.Generation, instance.State == "healthy");
-            reporter.Hold([.. held[instance.Node].Values]);
+            var idParts = instance.Id.Split('/');
+            assigned[instance.Node][instance.Id] = new Reporter.AssignedInstance(idParts[0], int.Parse(idParts[1], System.Globalization.CultureInfo.InvariantCulture), instance.Generation, instance.State == "healthy");
+            reporter.Assign([.. assigned[instance.Node].Values]);
             placed = all.Add(instance.Id) && all.Count == Components * PerComponent ? Stopwatch.GetTimestamp() : placed;
             if (instance.State == "healthy")
             {

@@ -21,9 +21,9 @@ internal static class ScrapeBench
     public static Task RunAsync(TextWriter output)
     {
         var state = PlannerBench.Full(Nodes);
-        var source = new Source(null!, null, new InstanceCounts(), new StatsdSeries()) { State = state };
-        var addresses = state.Nodes.Living.Select(node => node.Host).Distinct().ToDictionary(host => host, _ => new[] { IPAddress.Loopback });
-        Write(output, "Metrics of the cluster as Prometheus text", () => PrometheusText.Of(Definitions.OfCluster.Select(definition => definition.At(source)), []).Length);
+        var source = new MetricSource(null!, null, new InstanceCounts(), new StatsdSeries()) { State = state };
+        var addresses = state.Nodes.Active.Select(node => node.Host).Distinct().ToDictionary(host => host, _ => new[] { IPAddress.Loopback });
+        Write(output, "Metrics of the cluster as Prometheus text", () => PrometheusText.Format(MetricDefinitions.ClusterLevel.Select(definition => definition.Collect(source)), []).Length);
         Write(output, "Rebuilding the table of host names", () => new NameTable(state, addresses, (_, _) => null).ZoneOf("") is null ? 0 : 1);
         return Task.CompletedTask;
     }
@@ -33,9 +33,9 @@ internal static class ScrapeBench
         var times = new List<double>();
         for (var round = 0; round < Rounds; round++)
         {
-            var began = Stopwatch.GetTimestamp();
+            var started = Stopwatch.GetTimestamp();
             work();
-            times.Add(Stopwatch.GetElapsedTime(began).TotalMilliseconds);
+            times.Add(Stopwatch.GetElapsedTime(started).TotalMilliseconds);
         }
 
         output.WriteLine($"{what}: {Median.Of(times):F1} ms, {times.Max():F1} ms the first time");

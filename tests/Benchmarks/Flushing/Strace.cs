@@ -10,7 +10,7 @@ namespace Benchmarks.Flushing;
 /// </summary>
 internal sealed class Strace
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
     private readonly Process _process;
     private readonly string _file;
 
@@ -25,7 +25,7 @@ internal sealed class Strace
         Orphans.Adopt(process);
         process.ErrorDataReceived += (_, _) => { };
         process.BeginErrorReadLine();
-        await Until.HoldsAsync("strace watches every thread", () => Task.FromResult(IsWatched(daemon)), Patience, stop);
+        await Until.HoldsAsync("strace watches every thread", () => Task.FromResult(IsTraced(daemon)), Timeout, stop);
         return new Strace(process, file);
     }
 
@@ -33,11 +33,11 @@ internal sealed class Strace
     public async Task<string[]> DetachAsync(CancellationToken stop)
     {
         await Tool.RunAsync("kill", ["-INT", _process.Id.ToString(CultureInfo.InvariantCulture)], stop);
-        await _process.WaitForExitAsync(stop).WaitAsync(Patience, stop);
+        await _process.WaitForExitAsync(stop).WaitAsync(Timeout, stop);
         _process.Dispose();
         return await File.ReadAllLinesAsync(_file, stop);
     }
 
-    private static bool IsWatched(Daemon daemon) => Directory.GetDirectories($"/proc/{daemon.ProcessId}/task").All(task =>
+    private static bool IsTraced(Daemon daemon) => Directory.GetDirectories($"/proc/{daemon.ProcessId}/task").All(task =>
         File.ReadLines(Path.Combine(task, "status")).Any(l => l.StartsWith("TracerPid:", StringComparison.Ordinal) && !l.EndsWith("\t0", StringComparison.Ordinal)));
 }

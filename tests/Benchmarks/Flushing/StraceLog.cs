@@ -22,7 +22,7 @@ internal static partial class StraceLog
             else if (match.Groups["resumed"].Success)
             {
                 // A "resumed" line has the end time of the call. Calls that started before strace attached are ignored.
-                flushes.AddRange(unfinished.Remove(thread, out var began) ? [new Interval(began, time)] : []);
+                flushes.AddRange(unfinished.Remove(thread, out var started) ? [new Interval(started, time)] : []);
             }
             else
             {

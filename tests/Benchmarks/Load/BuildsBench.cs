@@ -14,7 +14,7 @@ internal sealed class BuildsBench(BenchOptions options, IReadOnlyList<string> pr
     /// Unmeasured time at the start of a round, in which the previous round's background work (rows, snapshots, checkpoints)
     /// finishes.
     /// </summary>
-    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(2);
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -23,39 +23,39 @@ internal sealed class BuildsBench(BenchOptions options, IReadOnlyList<string> pr
             OptionsCheck.CheckProgram(program);
         }
 
-        var rivals = new List<Rival>();
+        var candidates = new List<Candidate>();
         try
         {
             foreach (var program in programs)
             {
-                rivals.Add(await FormAsync(program, rivals.Count + 1, stop));
+                candidates.Add(await FormAsync(program, candidates.Count + 1, stop));
             }
 
             for (var pair = 1; pair <= options.Pairs; pair++)
             {
                 // Alternate the order. With a fixed order, a build paid for its predecessor's background work, and two identical
                 // builds differed by 20%.
-                foreach (var rival in pair % 2 == 1 ? rivals : Enumerable.Reverse(rivals))
+                foreach (var candidate in pair % 2 == 1 ? candidates : Enumerable.Reverse(candidates))
                 {
-                    await rival.TurnAsync(Settling, options.Span, stop);
+                    await candidate.RunRoundAsync(SettleTime, options.Span, stop);
                 }
 
-                output.WriteLine($"[{pair}/{options.Pairs}] {string.Join("   ", rivals.Select(r => r.Last))}");
+                output.WriteLine($"[{pair}/{options.Pairs}] {string.Join("   ", candidates.Select(r => r.Last))}");
             }
 
             output.WriteLine($"\nMedians of {options.Pairs} turns, and the ratio to the first");
-            rivals.ForEach(rival => output.WriteLine(rival.Compare(rivals[0])));
+            candidates.ForEach(candidate => output.WriteLine(candidate.Compare(candidates[0])));
         }
         finally
         {
-            foreach (var rival in rivals)
+            foreach (var candidate in candidates)
             {
-                await rival.DisposeAsync();
+                await candidate.DisposeAsync();
             }
         }
     }
 
-    private async Task<Rival> FormAsync(string program, int number, CancellationToken stop)
+    private async Task<Candidate> FormAsync(string program, int number, CancellationToken stop)
     {
         IProduct product = program == "etcd" ? new EtcdProduct() : new PryvdProduct(Path.GetFullPath(program));
         var folder = Path.Combine(options.Directory, $"{Environment.ProcessId}-{number}");
@@ -66,9 +66,9 @@ internal sealed class BuildsBench(BenchOptions options, IReadOnlyList<string> pr
             await product.FormAsync(cluster, stop);
             var load = new Clients(clients, await cluster.LeaderFirstAsync(stop));
             await load.FillAsync();
-            var rival = new Rival(program, cluster, reads ? load.Reads : load.Writes);
-            await rival.WarmUpAsync(options.WarmUp, stop);
-            return rival;
+            var candidate = new Candidate(program, cluster, reads ? load.Reads : load.Writes);
+            await candidate.WarmUpAsync(options.WarmUp, stop);
+            return candidate;
         }
         catch
         {
@@ -78,33 +78,33 @@ internal sealed class BuildsBench(BenchOptions options, IReadOnlyList<string> pr
     }
 
     /// <summary>A build, its cluster and the results of its rounds.</summary>
-    private sealed class Rival(string name, Cluster cluster, IReadOnlyList<ClientWork> clients) : IAsyncDisposable
+    private sealed class Candidate(string name, Cluster cluster, IReadOnlyList<ClientWork> clients) : IAsyncDisposable
     {
-        private readonly List<(double Rate, double P99, double Cost)> _turns = [];
+        private readonly List<(double Rate, double P99, double Cost)> _rounds = [];
 
-        public string Last => $"{_turns[^1].Rate:0}/s p99 {_turns[^1].P99:0.#} ms";
+        public string Last => $"{_rounds[^1].Rate:0}/s p99 {_rounds[^1].P99:0.#} ms";
 
         public Task WarmUpAsync(TimeSpan span, CancellationToken stop) =>
             new ClosedLoop(TimeSpan.Zero, span).RunAsync(clients, stop);
 
-        public async Task TurnAsync(TimeSpan settling, TimeSpan span, CancellationToken stop)
+        public async Task RunRoundAsync(TimeSpan settling, TimeSpan span, CancellationToken stop)
         {
             var used = cluster.ProcessorTimeAsync(settling, span, stop);
             var result = await new ClosedLoop(settling, span).RunAsync(clients, stop);
-            _turns.Add((result.PerSecond, result.Milliseconds(0.99), (await used).TotalMicroseconds / result.Latencies.Length));
+            _rounds.Add((result.PerSecond, result.Milliseconds(0.99), (await used).TotalMicroseconds / result.Latencies.Length));
         }
 
-        public string Compare(Rival first) => $"{name}: {MedianOf(t => t.Rate):0}/s, p99 {MedianOf(t => t.P99):0.#} ms, {MedianOf(t => t.Cost):0} µs of processor each; "
+        public string Compare(Candidate first) => $"{name}: {MedianOf(t => t.Rate):0}/s, p99 {MedianOf(t => t.P99):0.#} ms, {MedianOf(t => t.Cost):0} µs of processor each; "
             + $"rate {Ratio(first, t => t.Rate)}, p99 {Ratio(first, t => t.P99)}, processor {Ratio(first, t => t.Cost)}";
 
         public ValueTask DisposeAsync() => cluster.DisposeAsync();
 
-        private double MedianOf(Func<(double Rate, double P99, double Cost), double> figure) => Median.Of(_turns.Select(figure));
+        private double MedianOf(Func<(double Rate, double P99, double Cost), double> metric) => Median.Of(_rounds.Select(metric));
 
         /// <summary>Formats the geometric mean of the per-round ratios and its standard error.</summary>
-        private string Ratio(Rival first, Func<(double Rate, double P99, double Cost), double> figure)
+        private string Ratio(Candidate first, Func<(double Rate, double P99, double Cost), double> metric)
         {
-            var logs = _turns.Zip(first._turns, (ours, theirs) => Math.Log(figure(ours) / figure(theirs))).ToArray();
+            var logs = _rounds.Zip(first._rounds, (ours, theirs) => Math.Log(metric(ours) / metric(theirs))).ToArray();
             var mean = logs.Average();
             var error = Math.Sqrt(logs.Sum(log => Math.Pow(log - mean, 2)) / Math.Max(1, logs.Length - 1) / logs.Length);
             return string.Create(CultureInfo.InvariantCulture, $"{Math.Exp(mean):0.00}±{error:0.00}");

@@ -12,14 +12,14 @@ namespace Benchmarks.Load;
 /// <param name="from">Start of the measurement, in stopwatch ticks. Requests that complete earlier are not counted.</param>
 /// <param name="to">End of the measurement. The first request that completes later is not counted and ends the loop.</param>
 /// <param name="polling">The thread that reads all responses.</param>
-/// <param name="over">Stops the client from reconnecting.</param>
-internal sealed class ClientLoop(ClientWork work, long from, long to, PollThread polling, CancellationToken over) : IPolled
+/// <param name="cancellation">Stops the client from reconnecting.</param>
+internal sealed class ClientLoop(ClientWork work, long from, long to, PollThread polling, CancellationToken cancellation) : IPolled
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(5);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private UnaryConnection? _connection;
-    private int _turn;
-    private long _began;
+    private int _requestIndex;
+    private long _sentAt;
 
     public Task Ended => _ended.Task;
 
@@ -32,16 +32,16 @@ internal sealed class ClientLoop(ClientWork work, long from, long to, PollThread
 
     public SafeHandle Socket => _connection!.Handle;
 
-    public void Begin()
+    public void Start()
     {
         try
         {
             _connection = new UnaryConnection(work.To);
-            Ask();
+            SendNext();
         }
         catch (RpcException failure)
         {
-            Count(failure);
+            RecordError(failure);
             End();
             return;
         }
@@ -54,11 +54,11 @@ internal sealed class ClientLoop(ClientWork work, long from, long to, PollThread
     {
         try
         {
-            return !_connection!.Receive() || Take(_connection.Answer());
+            return !_connection!.Receive() || HandleResponse(_connection.Answer());
         }
         catch (RpcException failure)
         {
-            Count(failure);
+            RecordError(failure);
             return false;
         }
     }
@@ -66,24 +66,24 @@ internal sealed class ClientLoop(ClientWork work, long from, long to, PollThread
     public void End()
     {
         _connection?.Dispose();
-        if (over.IsCancellationRequested || Stopwatch.GetTimestamp() >= to)
+        if (cancellation.IsCancellationRequested || Stopwatch.GetTimestamp() >= to)
         {
             _ended.TrySetResult();
         }
         else
         {
-            _ = AgainAsync();
+            _ = ReconnectAsync();
         }
     }
 
-    private async Task AgainAsync()
+    private async Task ReconnectAsync()
     {
-        await Task.Delay(Pause, CancellationToken.None);
-        Begin();
+        await Task.Delay(ReconnectDelay, CancellationToken.None);
+        Start();
     }
 
     /// <summary>Returns false if this was the last response.</summary>
-    private bool Take(ReadOnlySpan<byte> answer)
+    private bool HandleResponse(ReadOnlySpan<byte> answer)
     {
         var now = Stopwatch.GetTimestamp();
         work.Check(answer);
@@ -94,21 +94,21 @@ internal sealed class ClientLoop(ClientWork work, long from, long to, PollThread
 
         if (now >= from)
         {
-            Latencies.Add(now - _began);
+            Latencies.Add(now - _sentAt);
         }
 
-        Ask();
+        SendNext();
         return true;
     }
 
-    private void Ask()
+    private void SendNext()
     {
-        var request = work.Requests[_turn++ % work.Requests.Length];
-        _began = Stopwatch.GetTimestamp();
+        var request = work.Requests[_requestIndex++ % work.Requests.Length];
+        _sentAt = Stopwatch.GetTimestamp();
         _connection!.Send(request);
     }
 
-    private void Count(RpcException failure)
+    private void RecordError(RpcException failure)
     {
         FirstError ??= failure;
         Errors++;

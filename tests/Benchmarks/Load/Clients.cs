@@ -6,7 +6,7 @@ namespace Benchmarks.Load;
 internal sealed class Clients
 {
     private const int KeysEach = 50;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private readonly ILoadStore[] _stores;
     private readonly string[][] _keys;
     private readonly Member _first;
@@ -31,7 +31,7 @@ internal sealed class Clients
         using var store = _first.Connect();
         foreach (var keys in _keys)
         {
-            await store.PutManyAsync(keys, Patience);
+            await store.PutManyAsync(keys, Timeout);
         }
     }
 

@@ -11,7 +11,7 @@ namespace Benchmarks.Load;
 /// response.</remarks>
 internal sealed class ClosedLoop(TimeSpan warmUp, TimeSpan span)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     /// <exception cref="BenchException">No operation succeeded, or a response was wrong.</exception>
     /// <exception cref="TimeoutException">Some requests were never answered.</exception>
@@ -24,8 +24,8 @@ internal sealed class ClosedLoop(TimeSpan warmUp, TimeSpan span)
         ClientLoop[] loops = [.. clients.Select(work => new ClientLoop(work, from, from + Ticks(span), polling, over.Token))];
         try
         {
-            Array.ForEach(loops, loop => loop.Begin());
-            await await Task.WhenAny(Task.WhenAll(loops.Select(loop => loop.Ended)), wrong.Task).WaitAsync(warmUp + span + Patience, stop);
+            Array.ForEach(loops, loop => loop.Start());
+            await await Task.WhenAny(Task.WhenAll(loops.Select(loop => loop.Ended)), wrong.Task).WaitAsync(warmUp + span + Timeout, stop);
         }
         finally
         {

@@ -33,25 +33,25 @@ internal static class PlannerBench
     public static ClusterState Full(int nodes)
     {
         var empty = Input(Components(Nodes(ClusterState.Empty, nodes), nodes));
-        return CarriedOut(empty.State, Planner.Plan(empty));
+        return ApplyPlan(empty.State, Planner.Plan(empty));
     }
 
     private static string Row(int nodes)
     {
         var empty = Input(Components(Nodes(ClusterState.Empty, nodes), nodes));
         var (first, placing) = Timed(empty);
-        var full = empty with { State = CarriedOut(empty.State, first) };
-        var (_, silent) = Timed(full);
+        var full = empty with { State = ApplyPlan(empty.State, first) };
+        var (_, idle) = Timed(full);
         var dying = full with { State = Killed(full.State, nodes / 10) };
         var (failover, replacing) = Timed(dying);
         var (_, rack) = Timed(full with { State = Killed(full.State, 100) });
         var (_, crowded) = Timed(full with { State = Grown(full.State) });
         var clock = Stopwatch.StartNew();
-        var problems = PlanCheck.Problems(empty, first).Count;
+        var errors = PlanValidator.Validate(empty, first).Count;
         var checking = clock.Elapsed;
-        problems += PlanCheck.Problems(dying, failover).Count;
-        var wrong = problems == 0 ? "" : $"   {problems} PROBLEMS";
-        return $"{nodes,6} {nodes * 10,10} {Ms(placing)} {Ms(silent)} {Ms(replacing)} {failover.Decisions.Count,9} {Ms(rack)} {Ms(crowded)} {Ms(checking)}{wrong}";
+        errors += PlanValidator.Validate(dying, failover).Count;
+        var wrong = errors == 0 ? "" : $"   {errors} PROBLEMS";
+        return $"{nodes,6} {nodes * 10,10} {Ms(placing)} {Ms(idle)} {Ms(replacing)} {failover.Decisions.Count,9} {Ms(rack)} {Ms(crowded)} {Ms(checking)}{wrong}";
     }
 
     private static string Ms(TimeSpan time) => $"{time.TotalMilliseconds,9:F1} ms";
@@ -82,14 +82,14 @@ internal static class PlannerBench
     private static PlanInput Input(ClusterState state)
     {
         var now = TimeSpan.FromHours(1);
-        var view = state.Nodes.Living.Aggregate(ClusterView.Begin(TimeSpan.Zero), (seen, node) => seen.Observe(Report(node.Id), now));
-        return new PlanInput { State = state, View = view, Leases = LeaseBook.Begin(TimeSpan.Zero), Now = now, FreshAsOf = now, TimeMs = state.TimeMs };
+        var view = state.Nodes.Active.Aggregate(ClusterView.Create(TimeSpan.Zero), (current, node) => current.Observe(Report(node.Id), now));
+        return new PlanInput { State = state, View = view, Leases = LeaseTable.Create(TimeSpan.Zero), Now = now, FreshAsOf = now, TimeMs = state.TimeMs };
     }
 
     private static NodeReport Report(NodeId node) =>
         new() { Node = node, Run = "1", Sequence = 1, Capacity = new NodeCapacity(16_000, 64_000), Score = 100, Applied = 0 };
 
-    private static ClusterState Nodes(ClusterState state, int count) => Enumerable.Range(0, count).Aggregate(state, (made, i) => made with { Nodes = made.Nodes.Put(NodeOf(i)) });
+    private static ClusterState Nodes(ClusterState state, int count) => Enumerable.Range(0, count).Aggregate(state, (result, i) => result with { Nodes = result.Nodes.Put(NodeOf(i)) });
 
     private static Node NodeOf(int i) => new()
     {
@@ -113,7 +113,7 @@ internal static class PlannerBench
 
     private static ClusterState Components(ClusterState state, int count)
     {
-        var components = Enumerable.Range(0, count).Aggregate(state.Running.Components, (made, i) => made.SetItem($"c{i:D5}", ComponentOf($"c{i:D5}")));
+        var components = Enumerable.Range(0, count).Aggregate(state.Running.Components, (result, i) => result.SetItem($"c{i:D5}", ComponentOf($"c{i:D5}")));
         return state with { Running = state.Running with { Components = components } };
     }
 
@@ -137,18 +137,18 @@ internal static class PlannerBench
         Changed = new LogIndex(1),
     };
 
-    private static ClusterState CarriedOut(ClusterState state, Plan plan)
+    private static ClusterState ApplyPlan(ClusterState state, Plan plan)
     {
-        var running = plan.Decisions.Aggregate(state.Running, (made, decision) => made with
+        var running = plan.Decisions.Aggregate(state.Running, (result, decision) => result with
         {
-            Assignments = made.Assignments.Put(new Assignment
+            Assignments = result.Assignments.Put(new Assignment
             {
                 Instance = decision.Instance,
                 Node = decision.Node,
                 Generation = 2,
                 SpecVersion = 1,
                 RunVersion = 1,
-                Spec = made.Components[decision.Instance.Component].Spec,
+                Spec = result.Components[decision.Instance.Component].Spec,
                 Wanted = true,
                 HomeMade = false,
                 Restart = 0,
@@ -156,11 +156,11 @@ internal static class PlannerBench
                 Reason = decision.Reason,
                 Changed = new LogIndex(2),
             }),
-            Statuses = made.Statuses.SetItem(decision.Instance, new InstanceStatus(decision.Instance, decision.Node, 2, 1, 0, InstanceState.Healthy, "", 0, new LogIndex(3))),
+            Statuses = result.Statuses.SetItem(decision.Instance, new InstanceStatus(decision.Instance, decision.Node, 2, 1, 0, InstanceState.Healthy, "", 0, new LogIndex(3))),
         });
         return state with { Running = running };
     }
 
     private static ClusterState Killed(ClusterState state, int count) =>
-        state.Nodes.Living.Take(count).Aggregate(state, (made, node) => made with { Nodes = made.Nodes.Put(node with { State = NodeState.Dead }) });
+        state.Nodes.Active.Take(count).Aggregate(state, (result, node) => result with { Nodes = result.Nodes.Put(node with { State = NodeState.Dead }) });
 }

@@ -8,7 +8,7 @@ internal static class CleanEnvironment
 {
     private static readonly string[] Prefixes = ["PRYVD_", "ETCD_"];
 
-    public static void Give(ProcessStartInfo start)
+    public static void Apply(ProcessStartInfo start)
     {
         foreach (var name in start.Environment.Keys.Where(k => Prefixes.Any(p => k.StartsWith(p, StringComparison.Ordinal))).ToList())
         {

@@ -6,8 +6,8 @@ namespace Benchmarks.Products;
 /// <summary>A three-member cluster of one product with its own data directory.</summary>
 internal sealed class Cluster(string product, string folder, IReadOnlyList<Member> members) : IAsyncDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan CallPatience = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
     private readonly IStore[] _stores = [.. members.Select(m => m.Connect())];
 
     public string Product { get; } = product;
@@ -26,16 +26,16 @@ internal sealed class Cluster(string product, string folder, IReadOnlyList<Membe
     }
 
     /// <summary>Waits until all three members agree on a leader, are voters and serve linearizable reads.</summary>
-    public Task WholeAsync(CancellationToken stop) => Until.HoldsAsync($"three members of {Product} follow one leader", async () =>
+    public Task WaitUntilHealthyAsync(CancellationToken stop) => Until.HoldsAsync($"three members of {Product} follow one leader", async () =>
     {
         var views = await ViewsAsync();
-        return views.All(v => v is { Whole: true, Leader.Length: > 0 }) && views.DistinctBy(v => v!.Leader).Count() == 1 && await AllReadAsync();
-    }, Patience, stop);
+        return views.All(v => v is { AllVote: true, Leader.Length: > 0 }) && views.DistinctBy(v => v!.Leader).Count() == 1 && await AllReadAsync();
+    }, Timeout, stop);
 
     public async Task<Member> LeaderAsync(CancellationToken stop)
     {
         Member? leader = null;
-        await Until.HoldsAsync($"a member of {Product} leads", async () => (leader = await FindLeaderAsync()) is not null, Patience, stop);
+        await Until.HoldsAsync($"a member of {Product} leads", async () => (leader = await FindLeaderAsync()) is not null, Timeout, stop);
         return leader!;
     }
 
@@ -61,11 +61,11 @@ internal sealed class Cluster(string product, string folder, IReadOnlyList<Membe
     }
 
     /// <exception cref="BenchException">A member has exited unexpectedly.</exception>
-    public void MustRun()
+    public void EnsureRunning()
     {
         foreach (var member in Members)
         {
-            member.Daemon.MustRun();
+            member.Daemon.EnsureRunning();
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class Cluster(string product, string folder, IReadOnlyList<Membe
     private async Task<Member?> FindLeaderAsync()
     {
         var views = await ViewsAsync();
-        var newest = views.Where(v => v is { Leads: true }).MaxBy(v => v!.Term);
+        var newest = views.Where(v => v is { IsLeader: true }).MaxBy(v => v!.Term);
         return newest is null ? null : Members[Array.IndexOf(views, newest)];
     }
 
@@ -93,10 +93,10 @@ internal sealed class Cluster(string product, string folder, IReadOnlyList<Membe
     {
         try
         {
-            await Task.WhenAll(_stores.Select(s => s.GetAsync("whole", CallPatience)));
+            await Task.WhenAll(_stores.Select(s => s.GetAsync("whole", CallTimeout)));
             return true;
         }
-        catch (RpcException e) when (LostCall.Is(e) || e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled)
+        catch (RpcException e) when (ConnectionFailure.Is(e) || e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled)
         {
             return false;
         }

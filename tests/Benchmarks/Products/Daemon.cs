@@ -16,7 +16,7 @@ internal sealed class Daemon(string program, IReadOnlyList<string> arguments, st
     private const int Sigterm = 15;
     private const int Sigcont = 18;
     private const int Sigstop = 19;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
     private Process? _process;
 
     public int ProcessId => Running.Id;
@@ -25,7 +25,7 @@ internal sealed class Daemon(string program, IReadOnlyList<string> arguments, st
     {
         string[] shell = ["-c", "log=$1; shift; exec \"$@\" >>\"$log\" 2>&1", "sh", logFile, program];
         var start = new ProcessStartInfo("sh", [.. shell, .. arguments]) { UseShellExecute = false };
-        CleanEnvironment.Give(start);
+        CleanEnvironment.Apply(start);
         _process = Process.Start(start)!;
         Orphans.Adopt(_process);
     }
@@ -34,15 +34,15 @@ internal sealed class Daemon(string program, IReadOnlyList<string> arguments, st
     public void Kill()
     {
         Signal(Sigkill);
-        Ended();
+        WaitAndDispose();
     }
 
     /// <summary>Sends SIGTERM and waits for the process to exit.</summary>
     public async Task TerminateAsync()
     {
         Signal(Sigterm);
-        await Running.WaitForExitAsync().WaitAsync(Patience);
-        Ended();
+        await Running.WaitForExitAsync().WaitAsync(Timeout);
+        WaitAndDispose();
     }
 
     /// <summary>Sends SIGSTOP and waits until all threads have stopped.</summary>
@@ -67,14 +67,14 @@ internal sealed class Daemon(string program, IReadOnlyList<string> arguments, st
     /// <summary>Returns the CPU time that the process has used since it started.</summary>
     public TimeSpan ProcessorTime() => ProcessorClock.Read(ProcessId);
 
-    public string LastWords() => File.Exists(logFile) ? string.Join('\n', File.ReadLines(logFile).TakeLast(5)) : "it logged nothing";
+    public string LogTail() => File.Exists(logFile) ? string.Join('\n', File.ReadLines(logFile).TakeLast(5)) : "it logged nothing";
 
     /// <summary>Throws if the process has exited unexpectedly.</summary>
-    public void MustRun()
+    public void EnsureRunning()
     {
         if (_process is not { HasExited: false })
         {
-            throw new BenchException($"{Path.GetFileName(program)} exited unexpectedly; its log ends with:\n{LastWords()}");
+            throw new BenchException($"{Path.GetFileName(program)} exited unexpectedly; its log ends with:\n{LogTail()}");
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed class Daemon(string program, IReadOnlyList<string> arguments, st
         if (_process is not null)
         {
             _process.Kill();
-            Ended();
+            WaitAndDispose();
         }
 
         return ValueTask.CompletedTask;
@@ -93,7 +93,7 @@ internal sealed class Daemon(string program, IReadOnlyList<string> arguments, st
     {
         get
         {
-            MustRun();
+            EnsureRunning();
             return _process!;
         }
     }
@@ -109,7 +109,7 @@ internal sealed class Daemon(string program, IReadOnlyList<string> arguments, st
         return text[(text.LastIndexOf(')') + 2)..].Split(' ');
     }
 
-    private void Ended()
+    private void WaitAndDispose()
     {
         _process!.WaitForExit();
         _process.Dispose();
@@ -118,12 +118,12 @@ internal sealed class Daemon(string program, IReadOnlyList<string> arguments, st
 
     private void Signal(int signal)
     {
-        if (SendTo(ProcessId, signal) != 0)
+        if (SendSignal(ProcessId, signal) != 0)
         {
             throw new Win32Exception(Marshal.GetLastPInvokeError(), $"signal {signal} to process {ProcessId}");
         }
     }
 
     [DllImport("libc", EntryPoint = "kill", SetLastError = true)]
-    private static extern int SendTo(int process, int signal);
+    private static extern int SendSignal(int process, int signal);
 }

@@ -8,8 +8,8 @@ namespace Benchmarks.Products;
 internal sealed class EtcdLoadStore(Uri address) : ILoadStore
 {
     private static readonly ByteString Value = ByteString.CopyFromUtf8(TestValue.Json);
-    private static readonly byte[] PutHead = RequestHead.Of("/etcdserverpb.KV/Put", ILoadStore.PatienceSeconds);
-    private static readonly byte[] RangeHead = RequestHead.Of("/etcdserverpb.KV/Range", ILoadStore.PatienceSeconds);
+    private static readonly byte[] PutHead = RequestHead.Encode("/etcdserverpb.KV/Put", ILoadStore.TimeoutSeconds);
+    private static readonly byte[] RangeHead = RequestHead.Encode("/etcdserverpb.KV/Range", ILoadStore.TimeoutSeconds);
 
     public EndPoint Address => new IPEndPoint(IPAddress.Parse(address.Host), address.Port);
 

@@ -18,16 +18,16 @@ internal sealed class EtcdProduct : IProduct
     {
         var peers = Names.Select((_, i) => Url(i)).ToArray();
         var initial = string.Join(',', Names.Zip(peers, (name, url) => $"{name}={url}"));
-        return new Cluster(Name, folder, [.. Names.Select((name, i) => Make(folder, name, peers[i], Url(i), initial))]);
+        return new Cluster(Name, folder, [.. Names.Select((name, i) => CreateMember(folder, name, peers[i], Url(i), initial))]);
     }
 
     public Task FormAsync(Cluster cluster, CancellationToken stop)
     {
         cluster.Start();
-        return cluster.WholeAsync(stop);
+        return cluster.WaitUntilHealthyAsync(stop);
     }
 
-    private Member Make(string folder, string name, string peer, string client, string initial)
+    private Member CreateMember(string folder, string name, string peer, string client, string initial)
     {
         string[] arguments =
         [
@@ -43,6 +43,6 @@ internal sealed class EtcdProduct : IProduct
     private static string Url(int member)
     {
         var address = $"127.0.0.{member + 1}";
-        return $"http://{address}:{FreePort.At(address)}";
+        return $"http://{address}:{FreePort.Find(address)}";
     }
 }

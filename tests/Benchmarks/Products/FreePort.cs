@@ -6,7 +6,7 @@ namespace Benchmarks.Products;
 internal static class FreePort
 {
     /// <summary>Returns a port that is currently free at the address and is outside the ephemeral port range.</summary>
-    public static int At(string address)
+    public static int Find(string address)
     {
         for (var tries = 0; tries < 100; tries++)
         {

@@ -7,7 +7,7 @@ namespace Benchmarks.Products;
 internal interface ILoadStore
 {
     /// <summary>The deadline that is sent to the server.</summary>
-    const int PatienceSeconds = 10;
+    const int TimeoutSeconds = 10;
 
     EndPoint Address { get; }
 

@@ -4,13 +4,13 @@ namespace Benchmarks.Products;
 internal interface IStore : IDisposable
 {
     /// <summary>Returns once the write is committed.</summary>
-    Task PutAsync(string key, TimeSpan patience);
+    Task PutAsync(string key, TimeSpan timeout);
 
     /// <summary>Performs a linearizable read. Returns the size of the value, or 0 if there is no value.</summary>
-    Task<int> GetAsync(string key, TimeSpan patience);
+    Task<int> GetAsync(string key, TimeSpan timeout);
 
     /// <summary>Writes many keys in one call. By default etcd accepts up to 128.</summary>
-    Task PutManyAsync(IEnumerable<string> keys, TimeSpan patience);
+    Task PutManyAsync(IEnumerable<string> keys, TimeSpan timeout);
 
     /// <summary>Returns the member's status, or null if the member does not answer.</summary>
     Task<MemberView?> TryViewAsync();

@@ -8,8 +8,8 @@ namespace Benchmarks.Products;
 internal sealed class PryvdLoadStore(string socket) : ILoadStore
 {
     private const string Scope = "cluster";
-    private static readonly byte[] SetVars = RequestHead.Of("/pryv.v1.Vars/SetVars", ILoadStore.PatienceSeconds);
-    private static readonly byte[] GetVar = RequestHead.Of("/pryv.v1.Vars/GetVar", ILoadStore.PatienceSeconds);
+    private static readonly byte[] SetVars = RequestHead.Encode("/pryv.v1.Vars/SetVars", ILoadStore.TimeoutSeconds);
+    private static readonly byte[] GetVar = RequestHead.Encode("/pryv.v1.Vars/GetVar", ILoadStore.TimeoutSeconds);
 
     public EndPoint Address => new UnixDomainSocketEndPoint(socket);
 

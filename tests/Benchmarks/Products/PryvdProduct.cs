@@ -13,24 +13,24 @@ internal sealed class PryvdProduct(string program) : IProduct
 
     public async Task<string> VersionAsync(CancellationToken stop) => $"{(await Tool.RunAsync(program, ["--version"], stop)).Trim()} ({Build})";
 
-    public Cluster Prepare(string folder) => new(Name, folder, [.. Names.Select((name, i) => Make(folder, name, $"127.0.0.{i + 1}"))]);
+    public Cluster Prepare(string folder) => new(Name, folder, [.. Names.Select((name, i) => CreateMember(folder, name, $"127.0.0.{i + 1}"))]);
 
     public async Task FormAsync(Cluster cluster, CancellationToken stop)
     {
         cluster.Start();
-        await Until.HoldsAsync("three daemons answer", async () => (await cluster.ViewsAsync()).All(v => v is not null), Cluster.Patience, stop);
+        await Until.HoldsAsync("three daemons answer", async () => (await cluster.ViewsAsync()).All(v => v is not null), Cluster.Timeout, stop);
         await CliAsync(cluster.Folder, Names[0], ["init", "--cluster", "bench", "-o", "json"], stop);
         foreach (var name in Names.Skip(1))
         {
             await JoinAsync(cluster, name, stop);
         }
 
-        await cluster.WholeAsync(stop);
+        await cluster.WaitUntilHealthyAsync(stop);
     }
 
-    private Member Make(string folder, string name, string address)
+    private Member CreateMember(string folder, string name, string address)
     {
-        var (socket, listen) = (SocketOf(folder, name), $"{address}:{FreePort.At(address)}");
+        var (socket, listen) = (SocketOf(folder, name), $"{address}:{FreePort.Find(address)}");
         string[] arguments =
         [
             "run", "--config", "/dev/null", "--name", name, "--data-dir", Path.Combine(folder, name),
@@ -42,9 +42,9 @@ internal sealed class PryvdProduct(string program) : IProduct
 
     private async Task JoinAsync(Cluster cluster, string name, CancellationToken stop)
     {
-        using var made = JsonDocument.Parse(await CliAsync(cluster.Folder, Names[0], ["token", "create", "-o", "json"], stop));
+        using var created = JsonDocument.Parse(await CliAsync(cluster.Folder, Names[0], ["token", "create", "-o", "json"], stop));
         var file = Path.Combine(cluster.Folder, $"{name}.token");
-        await File.WriteAllTextAsync(file, made.RootElement.GetProperty("token").GetString(), stop);
+        await File.WriteAllTextAsync(file, created.RootElement.GetProperty("token").GetString(), stop);
         await CliAsync(cluster.Folder, name, ["join", cluster.Members[0].PeerAddress, "--token-file", file], stop);
     }
 

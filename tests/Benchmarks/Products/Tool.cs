@@ -11,7 +11,7 @@ internal static class Tool
     public static async Task<string> RunAsync(string program, IReadOnlyList<string> arguments, CancellationToken stop)
     {
         var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false };
-        CleanEnvironment.Give(start);
+        CleanEnvironment.Apply(start);
         using var process = Process.Start(start)!;
         Orphans.Adopt(process);
         var output = process.StandardOutput.ReadToEndAsync(stop);

@@ -1,4 +1,4 @@
 namespace Benchmarks.Report;
 
 /// <summary>A run that produced no result, with the last log lines of each member.</summary>
-internal sealed record Failure(DateTimeOffset Time, int Pair, string Scenario, string Product, string Why, IReadOnlyList<string> LastWords);
+internal sealed record Failure(DateTimeOffset Time, int Pair, string Scenario, string Product, string Reason, IReadOnlyList<string> LogTails);

@@ -19,10 +19,10 @@ internal static class FlushProbe
         {
             for (var i = 0; i < Flushes; i++)
             {
-                var began = Stopwatch.GetTimestamp();
+                var started = Stopwatch.GetTimestamp();
                 RandomAccess.Write(file, new byte[256], i * 256);
                 RandomAccess.FlushToDisk(file);
-                times.Add(Stopwatch.GetElapsedTime(began).TotalMicroseconds);
+                times.Add(Stopwatch.GetElapsedTime(started).TotalMicroseconds);
             }
         }
 

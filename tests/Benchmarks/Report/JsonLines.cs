@@ -18,7 +18,7 @@ internal sealed class JsonLines : IDisposable
 
     public string Path { get; }
 
-    public void Write<T>(string what, T content) => _writer.WriteLine(JsonSerializer.Serialize(new Dictionary<string, object?> { [what] = content }, Format));
+    public void Write<T>(string kind, T content) => _writer.WriteLine(JsonSerializer.Serialize(new Dictionary<string, object?> { [kind] = content }, Format));
 
     public void Dispose() => _writer.Dispose();
 }

@@ -12,10 +12,10 @@ internal static class SummaryTable
         yield return Line("figure", "unit", ours, theirs, "ratio", "spread", "must", "aim", "");
         foreach (var s in summaries)
         {
-            var goal = Goal.All.FirstOrDefault(g => g.Figure == s.Figure);
+            var goal = Goal.All.FirstOrDefault(g => g.Metric == s.Metric);
             var (must, aim) = goal is null ? ("", "") : ($"{Sign(goal)} {Number(goal.Must)}", $"{Sign(goal)} {Number(goal.Aim)}");
-            var spread = s.Pairs == 0 ? "" : $"{Number(s.LeastRatio)} - {Number(s.MostRatio)}";
-            yield return Line(s.Figure, s.Unit, Number(s.Ours), Number(s.Theirs), Number(s.Ratio), spread, must, aim, s.Verdict);
+            var spread = s.Pairs == 0 ? "" : $"{Number(s.MinRatio)} - {Number(s.MaxRatio)}";
+            yield return Line(s.Metric, s.Unit, Number(s.Ours), Number(s.Theirs), Number(s.Ratio), spread, must, aim, s.Verdict);
         }
     }
 

@@ -13,14 +13,14 @@ internal sealed class ColdStart : IScenario
 
     public string Name => "cold-start";
 
-    public async Task<IReadOnlyList<Measure>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
+    public async Task<IReadOnlyList<Measurement>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
     {
         await cluster.FillAsync(options.Vars, stop);
         var times = new List<double>();
         for (var i = 0; i < Starts; i++)
         {
             times.Add(await OnceAsync(cluster, stop));
-            await cluster.WholeAsync(stop);
+            await cluster.WaitUntilHealthyAsync(stop);
         }
 
         return [new($"{Name} median", "ms", Median.Of(times)), new($"{Name} max", "ms", times.Max())];
@@ -37,7 +37,7 @@ internal sealed class ColdStart : IScenario
         var since = Stopwatch.GetTimestamp();
         cluster.Start();
 
-        var took = await Retrying.FirstAsync(since, stores, (store, patience) => store.PutAsync(Filling.KeyOf(0), patience), stop);
+        var took = await RetryingClient.FirstAsync(since, stores, (store, timeout) => store.PutAsync(ClusterFiller.KeyOf(0), timeout), stop);
         Array.ForEach(stores, s => s.Dispose());
         return took;
     }

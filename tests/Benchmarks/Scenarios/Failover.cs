@@ -5,13 +5,13 @@ using Benchmarks.Products;
 namespace Benchmarks.Scenarios;
 
 /// <summary>Measures the median time from losing the leader to the next acknowledged write on the other two members.</summary>
-internal sealed class Failover(string name, Action<Daemon> take, Action<Daemon> giveBack) : IScenario
+internal sealed class Failover(string name, Action<Daemon> disable, Action<Daemon> restore) : IScenario
 {
     private const string Key = "failover";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     // Lets elections and connections settle after a member returns, before the next fault.
-    private static readonly TimeSpan Calm = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(1);
 
     public static Failover ByKill { get; } = new("failover-kill", d => d.Kill(), d => d.Start());
 
@@ -19,14 +19,14 @@ internal sealed class Failover(string name, Action<Daemon> take, Action<Daemon> 
 
     public string Name => name;
 
-    public async Task<IReadOnlyList<Measure>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
+    public async Task<IReadOnlyList<Measurement>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
     {
         var times = new List<double>();
         for (var i = 0; i < options.Faults; i++)
         {
-            await Task.Delay(Calm, stop);
+            await Task.Delay(SettleTime, stop);
             times.Add(await OnceAsync(cluster, stop));
-            await cluster.WholeAsync(stop);
+            await cluster.WaitUntilHealthyAsync(stop);
         }
 
         return [new($"{Name} median", "ms", Median.Of(times)), new($"{Name} max", "ms", times.Max())];
@@ -36,11 +36,11 @@ internal sealed class Failover(string name, Action<Daemon> take, Action<Daemon> 
     {
         var members = await cluster.LeaderFirstAsync(stop);
         var stores = members.Skip(1).Select(m => m.Connect()).ToArray();
-        await Task.WhenAll(stores.Select(s => s.PutAsync(Key, Patience)));
+        await Task.WhenAll(stores.Select(s => s.PutAsync(Key, Timeout)));
         var since = Stopwatch.GetTimestamp();
-        take(members[0].Daemon);
-        var took = await Retrying.FirstAsync(since, stores, (store, patience) => store.PutAsync(Key, patience), stop);
-        giveBack(members[0].Daemon);
+        disable(members[0].Daemon);
+        var took = await RetryingClient.FirstAsync(since, stores, (store, timeout) => store.PutAsync(Key, timeout), stop);
+        restore(members[0].Daemon);
         Array.ForEach(stores, s => s.Dispose());
         return took;
     }

@@ -12,15 +12,15 @@ internal sealed class Flushes : IScenario
     private const int Writes = 300;
     private const int Quorum = 2;
     private const string Key = "flushed";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     public string Name => "flushes";
 
-    public async Task<IReadOnlyList<Measure>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
+    public async Task<IReadOnlyList<Measurement>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
     {
         var members = await cluster.LeaderFirstAsync(stop);
         using var client = members[0].Connect();
-        await client.PutAsync(Key, Patience);
+        await client.PutAsync(Key, Timeout);
         var traces = await Task.WhenAll(members.Select(m => Strace.AttachAsync(m.Daemon, Path.Combine(cluster.Folder, $"{m.Name}.strace"), stop)));
         var writes = await WriteAsync(client);
         var logs = await Task.WhenAll(traces.Select(t => t.DetachAsync(stop)));
@@ -38,17 +38,17 @@ internal sealed class Flushes : IScenario
     private static async Task<List<Interval>> WriteAsync(IStore client)
     {
         var writes = new List<Interval>(Writes);
-        for (var turn = 0; turn < Writes; turn++)
+        for (var i = 0; i < Writes; i++)
         {
-            var began = Now();
-            await client.PutAsync(Key, Patience);
-            writes.Add(new Interval(began, Now() + 1));
+            var started = Now();
+            await client.PutAsync(Key, Timeout);
+            writes.Add(new Interval(started, Now() + 1));
         }
 
         return writes;
     }
 
-    private static int FlushedBy(Interval write, List<Interval>[] flushes) => flushes.Count(member => member.Any(write.Holds));
+    private static int FlushedBy(Interval write, List<Interval>[] flushes) => flushes.Count(member => member.Any(write.Contains));
 
     /// <exception cref="BenchException">A write was acknowledged before a quorum had flushed it.</exception>
     private static void Check(string product, List<Interval> writes, List<Interval>[] flushes)

@@ -8,9 +8,9 @@ internal sealed class FollowerWrite : IScenario
 {
     public string Name => "write-1-follower";
 
-    public async Task<IReadOnlyList<Measure>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
+    public async Task<IReadOnlyList<Measurement>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
     {
         var load = new Clients(1, [.. (await cluster.LeaderFirstAsync(stop)).Skip(1)]);
-        return await LoadMeasures.OfAsync(Name, "writes/s", cluster, options, load.Writes, stop);
+        return await LoadMeasures.MeasureAsync(Name, "writes/s", cluster, options, load.Writes, stop);
     }
 }

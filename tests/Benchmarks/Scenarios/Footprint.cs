@@ -12,19 +12,19 @@ internal sealed class Footprint : IScenario
     private const int Restarts = 3;
 
     // Work that follows a start (connections, background JIT compilation) must not count as idle usage.
-    private static readonly TimeSpan Calm = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(5);
 
     public string Name => "footprint";
 
-    public async Task<IReadOnlyList<Measure>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
+    public async Task<IReadOnlyList<Measurement>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
     {
-        await Task.Delay(Calm, stop);
+        await Task.Delay(SettleTime, stop);
         var fresh = Memory(cluster);
         var idle = await IdleAsync(cluster, options.Span, stop);
-        var began = Stopwatch.GetTimestamp();
+        var started = Stopwatch.GetTimestamp();
         await cluster.FillAsync(options.Vars, stop);
-        var fill = Stopwatch.GetElapsedTime(began);
-        await Task.Delay(Calm, stop);
+        var fill = Stopwatch.GetElapsedTime(started);
+        await Task.Delay(SettleTime, stop);
         var full = Memory(cluster);
         return
         [
@@ -48,7 +48,7 @@ internal sealed class Footprint : IScenario
         for (var i = 0; i < Restarts; i++)
         {
             times.Add(await RestartAsync((await cluster.LeaderFirstAsync(stop))[^1], stop));
-            await cluster.WholeAsync(stop);
+            await cluster.WaitUntilHealthyAsync(stop);
         }
 
         return times;
@@ -61,12 +61,12 @@ internal sealed class Footprint : IScenario
         using var store = follower.Connect();
         var since = Stopwatch.GetTimestamp();
         follower.Daemon.Start();
-        return await Retrying.FirstAsync(since, [store], ReadAsync, stop);
+        return await RetryingClient.FirstAsync(since, [store], ReadAsync, stop);
     }
 
-    private static async Task ReadAsync(IStore store, TimeSpan patience)
+    private static async Task ReadAsync(IStore store, TimeSpan timeout)
     {
-        var bytes = await store.GetAsync(Filling.KeyOf(0), patience);
+        var bytes = await store.GetAsync(ClusterFiller.KeyOf(0), timeout);
         if (bytes != TestValue.Bytes)
         {
             throw new BenchException($"a linearizable read after the restart found {bytes} bytes");

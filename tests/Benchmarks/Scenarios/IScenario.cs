@@ -7,5 +7,5 @@ internal interface IScenario
 {
     string Name { get; }
 
-    Task<IReadOnlyList<Measure>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop);
+    Task<IReadOnlyList<Measurement>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop);
 }

@@ -13,12 +13,12 @@ internal sealed class LeaderChanges : IScenario
 
     public string Name => "leader-changes";
 
-    public async Task<IReadOnlyList<Measure>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
+    public async Task<IReadOnlyList<Measurement>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
     {
         var load = new Clients(Writers, await cluster.LeaderFirstAsync(stop));
         var before = await cluster.TermAsync();
         var result = await new ClosedLoop(TimeSpan.Zero, options.Span * Spans).RunAsync(load.Writes, stop);
-        await cluster.WholeAsync(stop);
+        await cluster.WaitUntilHealthyAsync(stop);
         return [new($"{Name} terms", "", await cluster.TermAsync() - before), new($"{Name} errors", "", result.Errors)];
     }
 }

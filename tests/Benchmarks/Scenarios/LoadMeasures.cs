@@ -6,7 +6,7 @@ namespace Benchmarks.Scenarios;
 /// <summary>Runs a load on a cluster and returns its measurements.</summary>
 internal static class LoadMeasures
 {
-    public static async Task<IReadOnlyList<Measure>> OfAsync(
+    public static async Task<IReadOnlyList<Measurement>> MeasureAsync(
         string scenario, string unit, Cluster cluster, BenchOptions options, IEnumerable<ClientWork> clients, CancellationToken stop)
     {
         var used = cluster.ProcessorTimeAsync(options.WarmUp, options.Span, stop);

@@ -8,10 +8,10 @@ internal sealed class ReadLoad(int clients) : IScenario
 {
     public string Name => $"read-{clients}";
 
-    public async Task<IReadOnlyList<Measure>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
+    public async Task<IReadOnlyList<Measurement>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
     {
         var load = new Clients(clients, await cluster.LeaderFirstAsync(stop));
         await load.FillAsync();
-        return await LoadMeasures.OfAsync(Name, "reads/s", cluster, options, load.Reads, stop);
+        return await LoadMeasures.MeasureAsync(Name, "reads/s", cluster, options, load.Reads, stop);
     }
 }

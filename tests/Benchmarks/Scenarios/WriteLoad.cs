@@ -8,9 +8,9 @@ internal sealed class WriteLoad(int clients) : IScenario
 {
     public string Name => $"write-{clients}";
 
-    public async Task<IReadOnlyList<Measure>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
+    public async Task<IReadOnlyList<Measurement>> RunAsync(Cluster cluster, BenchOptions options, CancellationToken stop)
     {
         var load = new Clients(clients, await cluster.LeaderFirstAsync(stop));
-        return await LoadMeasures.OfAsync(Name, "writes/s", cluster, options, load.Writes, stop);
+        return await LoadMeasures.MeasureAsync(Name, "writes/s", cluster, options, load.Writes, stop);
     }
 }

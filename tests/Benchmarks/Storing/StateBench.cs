@@ -21,7 +21,7 @@ internal sealed class StateBench(BenchOptions options, TextWriter output)
     /// <summary>
     /// Buffers about as much as a few thousand writes per second produce in the one second that rows normally stay pending.
     /// </summary>
-    private static readonly StoreOptions Waiting = new() { PendingTime = TimeSpan.FromMinutes(10), PendingBytes = 8 << 20 };
+    private static readonly StoreOptions Waiting = new() { MaxWriteDelay = TimeSpan.FromMinutes(10), MaxPendingBytes = 8 << 20 };
 
     public Task RunAsync()
     {

@@ -16,7 +16,7 @@ public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output
     protected const string Leased = "leased";
     protected const string Loose = "loose";
     protected const string Waiter = "waiter";
-    protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    protected static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     private static readonly Dictionary<string, string> Policies = new()
     {
@@ -30,20 +30,20 @@ public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output
     private string BeatFile => Nodes[0].PathOf("beats");
 
     /// <summary>Forms a cluster of hosts in separate network namespaces and starts the components.</summary>
-    protected async Task<LabNetwork> FormNetworkAsync(int hosts, TimeSpan dead)
+    protected async Task<LabNetwork> FormNetworkAsync(int hosts, TimeSpan deadTimeout)
     {
         var network = Own(new LabNetwork(hosts));
         await Nodes.FormAsync(network.Habitats);
-        await RunAllAsync(dead);
+        await RunAllAsync(deadTimeout);
         return network;
     }
 
     /// <summary>Sets the dead timeout and starts all three components, one instance of each for every node.</summary>
-    protected async Task RunAllAsync(TimeSpan dead)
+    protected async Task RunAllAsync(TimeSpan deadTimeout)
     {
-        (await Nodes[0].Cli("var", "set", $"pryvd.dead_timeout_ms={dead.TotalMilliseconds:F0}")).Ok();
+        (await Nodes[0].Cli("var", "set", $"pryvd.dead_timeout_ms={deadTimeout.TotalMilliseconds:F0}")).Ok();
         await ApplyAsync(Leased, Loose, Waiter);
-        await Until.Holds("all instances are alive", () => Task.FromResult(Policies.Keys.All(name => Beats.Alive(name).Count == Nodes.Nodes.Count)), Patience);
+        await Until.Holds("all instances are alive", () => Task.FromResult(Policies.Keys.All(name => Beats.Alive(name).Count == Nodes.Nodes.Count)), Timeout);
     }
 
     protected async Task ApplyAsync(params string[] names)
@@ -61,21 +61,21 @@ public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output
     }
 
     /// <summary>Waits until the instance sends heartbeats from another node, and returns the new process.</summary>
-    internal Task<Life> ElsewhereAsync(string instance, Node node) => Until.Found(
+    internal Task<Life> WaitUntilElsewhereAsync(string instance, Node node) => Until.Found(
         $"{instance} is alive elsewhere than on {node.Name}",
         () => Task.FromResult(Beats.Alive(instance).FirstOrDefault(life => life.Node != node.Name)),
-        Patience);
+        Timeout);
 
     /// <summary>Waits until every instance of every component has exactly one live process.</summary>
-    internal Task WholeAsync() => Until.Holds("every instance is alive once", () => Task.FromResult(Policies.Keys.All(name =>
-        Beats.Alive(name) is var alive && alive.Count == Nodes.Nodes.Count && alive.DistinctBy(life => life.Instance).Count() == alive.Count)), Patience);
+    internal Task WaitForAllAliveAsync() => Until.Holds("every instance is alive once", () => Task.FromResult(Policies.Keys.All(name =>
+        Beats.Alive(name) is var alive && alive.Count == Nodes.Nodes.Count && alive.DistinctBy(life => life.Instance).Count() == alive.Count)), Timeout);
 
     /// <summary>Returns the names of the nodes that the node's own route table lists for the component.</summary>
-    protected static async Task<IReadOnlyList<string>> RoutesAsync(Node at, string component)
+    protected static async Task<IReadOnlyList<string>> RoutesAsync(Node apiNode, string component)
     {
         try
         {
-            var reply = await at.Routes.ListRoutesAsync(new ListRoutesRequest(), deadline: DateTime.UtcNow + TimeSpan.FromSeconds(2));
+            var reply = await apiNode.Routes.ListRoutesAsync(new ListRoutesRequest(), deadline: DateTime.UtcNow + TimeSpan.FromSeconds(2));
             return [.. reply.Routes.Where(route => route.Host == HostOf(component)).SelectMany(route => route.Targets).Select(target => target.Node)];
         }
         catch (RpcException)
@@ -85,12 +85,12 @@ public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output
     }
 
     /// <summary>Returns the next steps for the instance from 'component explain'.</summary>
-    protected static async Task<string> NextAsync(Node at, string instance) =>
-        string.Join("; ", (await at.CliJson("component", "explain", instance)).Ok().Json.GetProperty("next").EnumerateArray().Select(line => line.GetString()));
+    protected static async Task<string> ExplainNextAsync(Node apiNode, string instance) =>
+        string.Join("; ", (await apiNode.CliJson("component", "explain", instance)).Ok().Json.GetProperty("next").EnumerateArray().Select(line => line.GetString()));
 
     /// <summary>Returns the state of a node as another node has recorded it.</summary>
-    protected static async Task<string> StateAsync(Node at, Node of) =>
-        (await at.TryStatusAsync())?.Members.FirstOrDefault(member => member.Name == of.Name)?.State ?? "";
+    protected static async Task<string> StateAsync(Node apiNode, Node node) =>
+        (await apiNode.TryStatusAsync())?.Members.FirstOrDefault(member => member.Name == node.Name)?.State ?? "";
 
     protected static string ScratchOf(Node node, string instance) => Path.Combine(node.DataDir, "scratch", instance);
 

@@ -13,7 +13,7 @@ internal sealed class Beats(string path)
     /// <summary>
     /// A process counts as exited if its last heartbeat is older than this. Heartbeats are 20 ms apart on an idle machine.
     /// </summary>
-    private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromMilliseconds(300);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Instance, int Pid), Life> _lives = [];
@@ -23,16 +23,16 @@ internal sealed class Beats(string path)
     public static long Now => (long)(Stopwatch.GetTimestamp() * (1e9 / Stopwatch.Frequency));
 
     /// <summary>Returns the lifetimes of all processes of a component or of one instance.</summary>
-    public IReadOnlyList<Life> Lives(string of)
+    public IReadOnlyList<Life> Lives(string name)
     {
         lock (_gate)
         {
             Read();
-            return [.. _lives.Values.Where(life => life.Instance == of || life.Instance.StartsWith(of + "/", StringComparison.Ordinal)).OrderBy(life => life.First)];
+            return [.. _lives.Values.Where(life => life.Instance == name || life.Instance.StartsWith(name + "/", StringComparison.Ordinal)).OrderBy(life => life.First)];
         }
     }
 
-    public IReadOnlyList<Life> Alive(string of) => [.. Lives(of).Where(life => Now - life.Last < Silence.TotalNanoseconds)];
+    public IReadOnlyList<Life> Alive(string name) => [.. Lives(name).Where(life => Now - life.Last < MaxSilence.TotalNanoseconds)];
 
     /// <summary>H4: asserts that no two processes of an instance were ever alive at the same time.</summary>
     public void RequireNeverTwo(string component)
@@ -55,20 +55,20 @@ internal sealed class Beats(string path)
         file.Position = _read;
         var bytes = new byte[file.Length - _read];
         file.ReadExactly(bytes);
-        var whole = Array.LastIndexOf(bytes, (byte)'\n') + 1;
-        _read += whole;
-        foreach (var line in Encoding.UTF8.GetString(bytes, 0, whole).Split('\n', StringSplitOptions.RemoveEmptyEntries))
+        var completeBytes = Array.LastIndexOf(bytes, (byte)'\n') + 1;
+        _read += completeBytes;
+        foreach (var line in Encoding.UTF8.GetString(bytes, 0, completeBytes).Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
-            Take(line.Split(' '));
+            AddHeartbeat(line.Split(' '));
         }
     }
 
-    private void Take(string[] words)
+    private void AddHeartbeat(string[] fields)
     {
-        var (at, pid) = (long.Parse(words[0], CultureInfo.InvariantCulture), int.Parse(words[4], CultureInfo.InvariantCulture));
-        var known = _lives.GetValueOrDefault((words[1], pid));
-        _lives[(words[1], pid)] = known is null
-            ? new Life(words[1], words[2], long.Parse(words[3], CultureInfo.InvariantCulture), pid, at, at)
+        var (at, pid) = (long.Parse(fields[0], CultureInfo.InvariantCulture), int.Parse(fields[4], CultureInfo.InvariantCulture));
+        var known = _lives.GetValueOrDefault((fields[1], pid));
+        _lives[(fields[1], pid)] = known is null
+            ? new Life(fields[1], fields[2], long.Parse(fields[3], CultureInfo.InvariantCulture), pid, at, at)
             : known with { Last = Math.Max(known.Last, at) };
     }
 }

@@ -10,30 +10,30 @@ namespace EndToEnd.Components;
 /// </summary>
 public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     /// <summary>The release hook needs the running database, and sees the files of the part that is being released.</summary>
     [ContainerFact]
     [Trait("requirement", "R14")]
-    public async Task R14_a_version_is_released_in_a_container_of_its_own_while_all_parts_run_on()
+    public async Task R14_the_release_hook_runs_in_its_own_container_while_all_parts_keep_running()
     {
         var containers = Own(ContainerEngine.New(disk: 64));
         await Nodes.FormAsync(new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = containers.Socket } });
         TinyImage.Write(Nodes[0].PathOf("shop.tar"), "localhost/shop:1");
-        (await ShopAsync("1", "0")).Ok();
+        (await ApplyShopAsync("1", "0")).Ok();
         Assert.Equal(["1"], Released());
 
-        var failed = await ShopAsync("2", "7");
+        var failed = await ApplyShopAsync("2", "7");
         Assert.Equal(1, failed.ExitCode);
         Assert.Contains("hook release failed: it exited with code 7", failed.Error, StringComparison.Ordinal);
-        (await ShopAsync("3", "0")).Ok();
+        (await ApplyShopAsync("3", "0")).Ok();
         (await Nodes[0].Cli("component", "rollback", "shop", "--yes")).Ok();
         Assert.Equal(["1", "2", "3"], Released());
 
         string[] Released() => File.ReadAllLines(Path.Combine(Nodes[0].DataDir, "homes/shop/0/files/done"));
     }
 
-    private async Task<CommandResult> ShopAsync(string version, string exitCode)
+    private async Task<CommandResult> ApplyShopAsync(string version, string exitCode)
     {
         var file = Nodes[0].PathOf("shop.yaml");
         await File.WriteAllTextAsync(file, $$"""
@@ -61,7 +61,7 @@ public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(outpu
     [Trait("requirement", "R1")]
     [Trait("requirement", "R11")]
     [Trait("requirement", "H2")]
-    public async Task R11_H2_an_image_is_given_once_updated_and_moved_from_a_dead_node()
+    public async Task R11_H2_an_image_is_uploaded_once_updated_and_moved_from_a_dead_node()
     {
         var containers = Own(ContainerEngine.New(disk: 64));
         var engine = new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = containers.Socket } };
@@ -82,7 +82,7 @@ public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(outpu
         TinyImage.Write(Nodes[0].PathOf("core.tar"), "localhost/core:1", ",\"User\":\"core\"", processor: "s390x");
         var foreign = await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "3s");
         Assert.NotEqual(0, foreign.ExitCode);
-        await RequireWordOfProcessorAsync();
+        await WaitForArchitectureErrorAsync();
 
         foreach (var version in (string[])["1", "2"])
         {
@@ -92,19 +92,19 @@ public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(outpu
 
         TinyImage.Write(Nodes[0].PathOf("core.tar"), "localhost/core:3", processor: "s390x");
         Assert.NotEqual(0, (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "3s")).ExitCode);
-        await RequireWordOfProcessorAsync();
+        await WaitForArchitectureErrorAsync();
         Assert.Equal("2", VersionOf(containers));
         TinyImage.Write(Nodes[0].PathOf("core.tar"), "localhost/core:4", ballast: 80);
         Assert.NotEqual(0, (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "10s")).ExitCode);
         await Until.Holds("it is said which disk is full", async () =>
-            (await Nodes[0].Cli("component", "explain", "core/0")).Out is var told && told.Contains("the disk of the container engine is full", StringComparison.Ordinal) && told.Contains($"images in {containers.Images};", StringComparison.Ordinal), Patience);
+            (await Nodes[0].Cli("component", "explain", "core/0")).Out is var explanation && explanation.Contains("the disk of the container engine is full", StringComparison.Ordinal) && explanation.Contains($"images in {containers.Images};", StringComparison.Ordinal), Timeout);
         Assert.Equal("2", VersionOf(containers));
         (await Nodes[0].Cli("component", "rollback", "core", "--yes", "--timeout", "30s")).Ok();
 
         var first = await NodeOfAsync();
         var others = Nodes.Nodes.Where(node => node != first).ToList();
         NodeProcesses.KillAll(first);
-        await Until.Holds("it runs on another node", async () => await NodeOfAsync(others[0]) is { } node && node != first, Patience);
+        await Until.Holds("it runs on another node", async () => await NodeOfAsync(others[0]) is { } node && node != first, Timeout);
         var next = await NodeOfAsync(others[0]);
         Assert.EndsWith($"{next.Name} 1234", (await File.ReadAllTextAsync(Path.Combine(next.DataDir, "scratch/core/0/data/life"))).TrimEnd(), StringComparison.Ordinal);
         Assert.Contains($"{next.Name} 1234", (await others[0].Cli("logs", "core/0")).Ok().Out, StringComparison.Ordinal);
@@ -134,7 +134,7 @@ public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(outpu
     [ContainerFact]
     [Trait("Length", "Long")]
     [Trait("requirement", "S5")]
-    public async Task S5_a_container_holds_its_writes_while_it_is_saved_and_keeps_no_data_that_it_refuses()
+    public async Task S5_a_container_freezes_its_writes_during_a_backup_and_a_rejected_restore_is_rolled_back()
     {
         var containers = Own(ContainerEngine.New(disk: 64));
         await Nodes.FormAsync(new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = containers.Socket } });
@@ -170,21 +170,21 @@ public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(outpu
     private static string VersionOf(ContainerEngine containers) => containers.Run("inspect", "--format", "{{.Config.Labels.version}}", containers.Run("ps", "--quiet"));
 
     /// <summary>Has a longer timeout, because the engine loads the image first, which can be slow.</summary>
-    private Task RequireWordOfProcessorAsync() => Until.Holds("it is said what processors the image is for", async () =>
-        (await Nodes[0].Cli("component", "explain", "core/0")).Out.Contains("it is for s390x processors", StringComparison.Ordinal), 3 * Patience);
+    private Task WaitForArchitectureErrorAsync() => Until.Holds("it is said what processors the image is for", async () =>
+        (await Nodes[0].Cli("component", "explain", "core/0")).Out.Contains("it is for s390x processors", StringComparison.Ordinal), 3 * Timeout);
 
     /// <summary>Waits until the instance is healthy and returns its node.</summary>
-    private async Task<Node> NodeOfAsync(Node? asked = null)
+    private async Task<Node> NodeOfAsync(Node? apiNode = null)
     {
         Node? found = null;
         await Until.Holds("core/0 is healthy", async () =>
         {
-            var reply = await (asked ?? Nodes[0]).CliJson("component", "show", "core");
+            var reply = await (apiNode ?? Nodes[0]).CliJson("component", "show", "core");
             found = reply.ExitCode == 0 && reply.Json.GetProperty("component").GetProperty("instances")[0] is var instance && instance.GetProperty("state").GetString() == "healthy"
                 ? Nodes.Nodes.Single(node => node.Name == instance.GetProperty("node").GetString())
                 : null;
             return found is not null;
-        }, Patience);
+        }, Timeout);
         return found!;
     }
 }

@@ -75,7 +75,7 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
     [LabFact("unshare", "nsenter", "mount")]
     public async Task The_last_good_copy_needs_consent_and_no_deletion_crosses_a_mount()
     {
-        var node = Nodes.Add(habitat: new Habitat { Entrance = ["/usr/bin/unshare", "--mount"] });
+        var node = Nodes.Add(habitat: new Habitat { CommandPrefix = ["/usr/bin/unshare", "--mount"] });
         await node.StartAsync();
         (await node.Cli("init")).Ok();
         await ApplyAsync();

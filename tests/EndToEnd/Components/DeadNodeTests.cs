@@ -7,32 +7,32 @@ namespace EndToEnd.Components;
 [Trait("Category", "Net")]
 public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output)
 {
-    private static readonly TimeSpan Dead = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan Allowed = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DeadTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
 
     /// <summary>Allows for electing a new leader first, and for a busy test machine.</summary>
-    private static readonly TimeSpan AllowedOfLeader = Allowed + TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan LeaderMargin = Margin + TimeSpan.FromSeconds(4);
 
     [Theory]
     [Trait("requirement", "H2")]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task H2_what_may_move_from_a_killed_node_runs_elsewhere_in_time_and_routes_name_no_dead_one(bool isLeader)
+    public async Task H2_movable_instances_of_a_killed_node_start_elsewhere_in_time_and_routes_drop_the_node(bool isLeader)
     {
         await FormAsync();
         var leader = await Nodes.LeaderAsync();
         var victim = isLeader ? leader : Nodes.Nodes.First(node => node != leader);
         var others = Nodes.Others(victim);
         var (leased, loose, waiter) = (On(victim, Leased), On(victim, Loose), On(victim, Waiter));
-        var limit = Dead + (isLeader ? AllowedOfLeader : Allowed);
+        var limit = DeadTimeout + (isLeader ? LeaderMargin : Margin);
 
         var killedAt = Beats.Now;
         NodeProcesses.KillAll(victim);
         var routed = others.Select(other => UnroutedAsync(other, victim)).ToList();
-        var moved = await Task.WhenAll(ElsewhereAsync(leased.Instance, victim), ElsewhereAsync(loose.Instance, victim));
+        var moved = await Task.WhenAll(WaitUntilElsewhereAsync(leased.Instance, victim), WaitUntilElsewhereAsync(loose.Instance, victim));
         var took = TimeSpan.FromMicroseconds((moved.Max(life => life.First) - killedAt) / 1000.0);
         var unrouted = TimeSpan.FromMicroseconds(((await Task.WhenAll(routed)).Max() - killedAt) / 1000.0);
-        Measured($"{(isLeader ? "leader" : "follower")} killed to what may move running elsewhere, dead timeout {Dead.TotalSeconds} s", took);
+        Measured($"{(isLeader ? "leader" : "follower")} killed to what may move running elsewhere, dead timeout {DeadTimeout.TotalSeconds} s", took);
         Measured("killed to no route naming it", unrouted);
         Assert.True(took <= limit, $"it took {took.TotalMilliseconds:F0} ms, allowed are {limit.TotalMilliseconds:F0}");
         Assert.True(unrouted <= limit, $"routes named it for {unrouted.TotalMilliseconds:F0} ms, allowed are {limit.TotalMilliseconds:F0}");
@@ -41,7 +41,7 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
 
         await victim.StartAsync();
         await Nodes.VotersAsync(3);
-        await WholeAsync();
+        await WaitForAllAliveAsync();
         Assert.Equal(victim.Name, Beats.Alive(waiter.Instance).Single().Node);
         Assert.DoesNotContain(Beats.Lives(leased.Instance), life => life.Node == victim.Name && life.First > killedAt);
         Beats.RequireNeverTwo(Leased);
@@ -52,7 +52,7 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
     [Fact]
     [Trait("Length", "Long")]
     [Trait("requirement", "H4")]
-    public async Task H4_a_machine_that_stood_still_ends_what_is_not_its_own_as_soon_as_it_goes_on()
+    public async Task H4_a_paused_machine_kills_reassigned_instances_as_soon_as_it_resumes()
     {
         await FormAsync();
         var victim = Nodes.Others(await Nodes.LeaderAsync())[0];
@@ -60,7 +60,7 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
 
         NodeProcesses.PauseAll(victim);
         var pausedAt = Beats.Now;
-        var next = await ElsewhereAsync(leased.Instance, victim);
+        var next = await WaitUntilElsewhereAsync(leased.Instance, victim);
         Measured("paused to the leased instance running elsewhere", TimeSpan.FromMicroseconds((next.First - pausedAt) / 1000.0));
         Assert.Equal(leased.Pid, NodeProcesses.Components(victim, leased.Instance).Single());
 
@@ -75,7 +75,7 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
         Assert.True(next.Generation > leased.Generation);
 
         await Nodes.VotersAsync(3);
-        await WholeAsync();
+        await WaitForAllAliveAsync();
         Assert.Single(Beats.Lives(waiter.Instance));
         Assert.Equal(next.Node, Beats.Alive(leased.Instance).Single().Node);
         await Nodes.SameDigestAsync();
@@ -84,7 +84,7 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
     [Fact]
     [Trait("Length", "Long")]
     [Trait("requirement", "R8")]
-    public async Task R8_a_killed_daemon_costs_what_is_leased_and_a_killed_guard_too_but_the_others_go_on()
+    public async Task R8_killing_the_daemon_or_the_guard_stops_only_leased_instances()
     {
         await FormAsync();
         var node = Nodes.Others(await Nodes.LeaderAsync())[0];
@@ -94,19 +94,19 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
         node.Kill();
         await Until.Holds("its lease ends without a daemon", () => Task.FromResult(!NodeProcesses.IsAlive(leased.Pid)));
         Measured("daemon killed to the end of its leased instance", TimeSpan.FromMicroseconds((Beats.Now - killedAt) / 1000.0));
-        await ElsewhereAsync(leased.Instance, node);
+        await WaitUntilElsewhereAsync(leased.Instance, node);
         await node.StartAsync();
         await Nodes.VotersAsync(3);
-        await WholeAsync();
+        await WaitForAllAliveAsync();
         Assert.Equal(waiter.Pid, On(node, Waiter).Pid);
 
-        var held = Beats.Alive(Leased).First();
-        var (host, pid) = (Nodes.Nodes.Single(n => n.Name == held.Node), held.Pid);
+        var running = Beats.Alive(Leased).First();
+        var (host, pid) = (Nodes.Nodes.Single(n => n.Name == running.Node), running.Pid);
         var others = Beats.Alive(Waiter).Where(life => life.Node == host.Name).Select(life => life.Pid).ToList();
         Signals.Send(NodeProcesses.Guard(host)!.Value, Signals.Kill);
         await Until.Holds("what is leased ends with its guard", () => Task.FromResult(!NodeProcesses.IsAlive(pid)));
-        await Until.Holds("the daemon says what it lost", () => Task.FromResult(host.Log.Read().Any(line => line.Contains(held.Instance, StringComparison.Ordinal) && line.Contains("Lost", StringComparison.Ordinal))));
-        await WholeAsync();
+        await Until.Holds("the daemon says what it lost", () => Task.FromResult(host.Log.Read().Any(line => line.Contains(running.Instance, StringComparison.Ordinal) && line.Contains("Lost", StringComparison.Ordinal))));
+        await WaitForAllAliveAsync();
         Assert.All(others, other => Assert.True(NodeProcesses.IsAlive(other)));
         Beats.RequireNeverTwo(Leased);
         Beats.RequireNeverTwo(Waiter);
@@ -115,7 +115,7 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
     [Fact]
     [Trait("Length", "Long")]
     [Trait("requirement", "R8")]
-    public async Task Invariant_9_a_planned_restart_ends_and_moves_nothing_and_its_grace_is_over_when_the_daemon_is_back()
+    public async Task Invariant_9_a_planned_restart_stops_and_moves_nothing_and_its_grace_period_ends_when_the_daemon_is_back()
     {
         await FormAsync();
         var node = Nodes.Others(await Nodes.LeaderAsync())[0];
@@ -124,7 +124,7 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
 
         var stoppedAt = Beats.Now;
         Assert.Equal(0, await node.TerminateAsync());
-        await Until.Holds("it is away for two dead timeouts", () => Task.FromResult(Beats.Now - stoppedAt > 2 * Dead.TotalNanoseconds));
+        await Until.Holds("it is away for two dead timeouts", () => Task.FromResult(Beats.Now - stoppedAt > 2 * DeadTimeout.TotalNanoseconds));
         await node.StartAsync();
         var backAt = Beats.Now;
         await Nodes.VotersAsync(3);
@@ -135,17 +135,17 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
 
         var killedAt = Beats.Now;
         NodeProcesses.KillAll(node);
-        var next = await ElsewhereAsync(leased.Instance, node);
+        var next = await WaitUntilElsewhereAsync(leased.Instance, node);
         var took = TimeSpan.FromMicroseconds((next.First - killedAt) / 1000.0);
         Measured("killed right after a planned restart to its leased instance running elsewhere", took);
-        Assert.True(took <= Dead + Allowed, $"it took {took.TotalMilliseconds:F0} ms");
+        Assert.True(took <= DeadTimeout + Margin, $"it took {took.TotalMilliseconds:F0} ms");
         Beats.RequireNeverTwo(Leased);
     }
 
     [Fact]
     [Trait("Length", "Long")]
     [Trait("requirement", "R3")]
-    public async Task Invariant_11_a_home_without_its_marker_is_data_lost_until_somebody_brings_it_back()
+    public async Task Invariant_11_a_home_without_its_marker_is_data_lost_until_the_folder_is_restored()
     {
         await FormAsync();
         var node = Nodes.Others(await Nodes.LeaderAsync())[0];
@@ -157,14 +157,14 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
         Directory.Move(home, home + ".unmounted");
         Directory.CreateDirectory(home);
         await node.StartAsync();
-        await Until.Holds("it is said that its data is lost", async () => (await NextAsync(other, waiter.Instance)).Contains("is lost", StringComparison.Ordinal), Patience);
+        await Until.Holds("it is said that its data is lost", async () => (await ExplainNextAsync(other, waiter.Instance)).Contains("is lost", StringComparison.Ordinal), Timeout);
         Assert.Empty(Beats.Alive(waiter.Instance));
         Assert.Empty(Directory.GetFileSystemEntries(home));
 
         Directory.Delete(home);
         Directory.Move(home + ".unmounted", home);
         (await other.Cli("component", "restart", waiter.Instance)).Ok();
-        await WholeAsync();
+        await WaitForAllAliveAsync();
         Assert.Equal("data", await File.ReadAllTextAsync(Path.Combine(home, "precious")));
         Beats.RequireNeverTwo(Waiter);
     }
@@ -172,7 +172,7 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
     private async Task FormAsync()
     {
         await Nodes.FormThreeAsync();
-        await RunAllAsync(Dead);
+        await RunAllAsync(DeadTimeout);
     }
 
     /// <summary>

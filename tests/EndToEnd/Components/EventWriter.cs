@@ -14,10 +14,10 @@ namespace EndToEnd.Components;
 /// </summary>
 internal sealed class EventWriter : IAsyncDisposable
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WriteInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly HttpClient _http = new() { Timeout = Patience };
+    private readonly HttpClient _http = new() { Timeout = RequestTimeout };
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentQueue<int> _acknowledged = new();
     private readonly TestCluster _nodes;
@@ -36,12 +36,12 @@ internal sealed class EventWriter : IAsyncDisposable
     public async Task CreateAsync()
     {
         var events = (await FindAsync())!.Value.Events;
-        using var made = await _http.PutAsync(new Uri(events, "."), null);
-        made.EnsureSuccessStatusCode();
+        using var created = await _http.PutAsync(new Uri(events, "."), null);
+        created.EnsureSuccessStatusCode();
         _writing = Task.Run(WriteAsync);
     }
 
-    public void Measure() => LongestGap = TimeSpan.Zero;
+    public void ResetLongestGap() => LongestGap = TimeSpan.Zero;
 
     /// <summary>Looks up the user's home on the first node that answers.</summary>
     public async Task<(string Instance, Uri Events)?> FindAsync()
@@ -50,7 +50,7 @@ internal sealed class EventWriter : IAsyncDisposable
         {
             try
             {
-                var home = (await node.Users.GetUserAsync(new GetUserRequest { Name = _user }, deadline: DateTime.UtcNow + Patience)).Homes.Single();
+                var home = (await node.Users.GetUserAsync(new GetUserRequest { Name = _user }, deadline: DateTime.UtcNow + RequestTimeout)).Homes.Single();
                 return (home.User.Instance, new Uri($"http://{home.Address}:{home.Ports["http"]}/users/{Uri.EscapeDataString(_user)}/events"));
             }
             catch (RpcException)
@@ -70,9 +70,9 @@ internal sealed class EventWriter : IAsyncDisposable
         await _stop.CancelAsync();
         await _writing;
         var (instance, events) = (await FindAsync())!.Value;
-        var there = (await ReadAsync(events))!;
-        Assert.Empty(_acknowledged.Except(there));
-        Assert.Equal(there.Distinct(), there);
+        var stored = (await ReadAsync(events))!;
+        Assert.Empty(_acknowledged.Except(stored));
+        Assert.Equal(stored.Distinct(), stored);
         return instance;
     }
 
@@ -103,14 +103,14 @@ internal sealed class EventWriter : IAsyncDisposable
             {
                 case HttpStatusCode.Created:
                     Acknowledged(number++);
-                    await Task.Delay(Pause);
+                    await Task.Delay(WriteInterval);
                     break;
                 case null:
                     (events, number) = (null, number + 1);
                     break;
                 default:
                     events = null;
-                    await Task.Delay(Pause);
+                    await Task.Delay(WriteInterval);
                     break;
             }
         }

@@ -9,7 +9,7 @@ namespace EndToEnd.Components;
 /// <summary>R3, R6, R7, H2, T1: the unmodified examples core, registry, redis-server and nginx on three real daemons.</summary>
 public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output), IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
 
@@ -21,7 +21,7 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
         await Nodes.FormThreeAsync();
         (await Nodes[0].Cli("var", "set", "pryvd.dead_timeout_ms=2000")).Ok();
         (await Nodes[0].Cli("component", "apply", Example("core"), Example("registry"), "--yes", "--timeout", "50s")).Ok();
-        var core = await CoreOfAsync("ada");
+        var core = await CreateUserAsync("ada");
         var posted = await _http.PostAsJsonAsync(new Uri($"{core}/users/ada/events"), new { kind = "note", text = "first" });
         Assert.Equal(HttpStatusCode.Created, posted.StatusCode);
 
@@ -38,16 +38,16 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
             File.Delete(three);
         }
 
-        await Until.Holds("the registry knows three cores", async () => (await GetAsync("registry.example", "/cores"))?.GetArrayLength() == 3, Patience);
+        await Until.Holds("the registry knows three cores", async () => (await GetAsync("registry.example", "/cores"))?.GetArrayLength() == 3, Timeout);
         Assert.Equal(registry.GetProperty("generation").GetInt64(), (await InstanceAsync("registry")).GetProperty("generation").GetInt64());
         Assert.Single((await Nodes[0].Cli("logs", "registry/0")).Ok().Out.Split('\n'), line => line.Contains("the registry serves", StringComparison.Ordinal));
 
         // Kill the registry's node. The registry may run anywhere, but a core on that node waits there with its data.
         var dead = Nodes.Nodes.Single(n => n.Name == registry.GetProperty("node").GetString());
         NodeProcesses.KillAll(dead);
-        await Until.Holds("the registry is routed to on another node", async () => await TargetAsync("registry.example") is { } target && target.GetProperty("node").GetString() != dead.Name, Patience);
+        await Until.Holds("the registry is routed to on another node", async () => await TargetAsync("registry.example") is { } target && target.GetProperty("node").GetString() != dead.Name, Timeout);
         await dead.StartAsync();
-        await Until.Holds("the new registry finds the user where it was", async () => (await GetAsync("registry.example", "/users/ada"))?.GetProperty("url").GetString() == core, Patience);
+        await Until.Holds("the new registry finds the user where it was", async () => (await GetAsync("registry.example", "/users/ada"))?.GetProperty("url").GetString() == core, Timeout);
         var events = await _http.GetFromJsonAsync<JsonElement>(new Uri($"{core}/users/ada/events"));
         Assert.Equal("first", Assert.Single(events.EnumerateArray()).GetProperty("body").GetProperty("text").GetString());
     }
@@ -74,12 +74,12 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
             var traffic = (await Nodes[0].CliJson("traffic")).Ok().Json.GetProperty("traffic").EnumerateArray().ToList();
             return traffic.Exists(item => item.GetProperty("host").GetString() == "www.example" && item.GetProperty("instance").GetString() == "nginx/0" && item.GetProperty("request_rate").GetDouble() > 0)
                 && traffic.Exists(item => item.GetProperty("host").ValueKind == JsonValueKind.Null);
-        }, Patience);
+        }, Timeout);
         await Until.Holds(
             "they are also among those of the last hour",
-            async () => await ThroughProxyAsync("www.example") == page && (await Nodes[0].CliJson("traffic", "--since", "1h")).Ok().Json.GetProperty("hosts").EnumerateArray().Any(item => item.GetProperty("host").GetString() == "www.example" && item.GetProperty("requests").GetDouble() > 0), Patience);
+            async () => await ThroughProxyAsync("www.example") == page && (await Nodes[0].CliJson("traffic", "--since", "1h")).Ok().Json.GetProperty("hosts").EnumerateArray().Any(item => item.GetProperty("host").GetString() == "www.example" && item.GetProperty("requests").GetDouble() > 0), Timeout);
         (await Nodes[0].Cli("component", "stop", "nginx", "--yes")).Ok();
-        await Until.Holds("the proxy knows that nobody serves the page", async () => await ThroughProxyAsync("www.example") is null, Patience);
+        await Until.Holds("the proxy knows that nobody serves the page", async () => await ThroughProxyAsync("www.example") is null, Timeout);
         var redis = (await AddressAsync("redis.example")).Split(':');
         using var client = new System.Net.Sockets.TcpClient(redis[0], int.Parse(redis[1], System.Globalization.CultureInfo.InvariantCulture));
         await client.GetStream().WriteAsync("PING\r\n"u8.ToArray());
@@ -88,7 +88,7 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal("+PONG\r\n"u8.ToArray(), answer);
         await Until.Holds(
             "what redis said can be read on any node",
-            async () => (await Nodes[0].Cli("logs", "redis/0")).Out.Contains("Ready to accept connections", StringComparison.Ordinal), Patience);
+            async () => (await Nodes[0].Cli("logs", "redis/0")).Out.Contains("Ready to accept connections", StringComparison.Ordinal), Timeout);
     }
 
     public new void Dispose()
@@ -125,11 +125,11 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>Creates a user through the registry and returns the URL of the user's core.</summary>
-    private async Task<string> CoreOfAsync(string user)
+    private async Task<string> CreateUserAsync(string user)
     {
-        var made = await _http.PutAsync(new Uri($"http://{await AddressAsync("registry.example")}/users/{user}"), null);
-        Assert.Equal(HttpStatusCode.OK, made.StatusCode);
-        return (await made.Content.ReadFromJsonAsync<JsonElement>()).GetProperty("url").GetString()!;
+        var created = await _http.PutAsync(new Uri($"http://{await AddressAsync("registry.example")}/users/{user}"), null);
+        Assert.Equal(HttpStatusCode.OK, created.StatusCode);
+        return (await created.Content.ReadFromJsonAsync<JsonElement>()).GetProperty("url").GetString()!;
     }
 
     private async Task<JsonElement> InstanceAsync(string component) =>
@@ -146,7 +146,7 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
     private async Task<string> AddressAsync(string host)
     {
         JsonElement? target = null;
-        await Until.Holds($"{host} is routed", async () => (target = await TargetAsync(host)) is not null, Patience);
+        await Until.Holds($"{host} is routed", async () => (target = await TargetAsync(host)) is not null, Timeout);
         return $"{target!.Value.GetProperty("address").GetString()}:{target.Value.GetProperty("port").GetInt32()}";
     }
 

@@ -14,7 +14,7 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
 {
     private const string Instance = "data/0";
     private const int Megabytes = 16;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private Node Target => Nodes[1];
 
@@ -22,34 +22,34 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
 
     [LabFact("rsync", "ip", "nft", "python3")]
     [Trait("requirement", "S1")]
-    public async Task S1_a_copy_goes_on_after_the_network_broke_brings_all_there_is_and_is_taken_back_from_a_full_disk()
+    public async Task S1_a_copy_resumes_after_a_network_failure_preserves_everything_and_is_rolled_back_on_a_full_disk()
     {
         var network = Own(new LabNetwork(3));
         await Nodes.FormAsync(network.Habitats);
         await ApplyAsync();
         var source = await NodeAsync();
-        var there = Fill(HomeOf(source));
+        var listing = Fill(HomeOf(source));
 
         // All data is compared, but data that has already arrived is not sent again.
         var before = SentBy(source);
         var job = await MoveAsync(Target, "--limit", "4MiB/s", "--verify");
-        await Until.Holds("a part of it has arrived", () => Task.FromResult(ArrivedOn(Target) > Megabytes << 18), Patience);
+        await Until.Holds("a part of it has arrived", () => Task.FromResult(ArrivedOn(Target) > Megabytes << 18), Timeout);
         network.CutBoth(0, 1);
-        await Until.Holds("the copy is interrupted", async () => (await Full.Cli("job", "watch", $"{job}", "--node", Target.Name)).Out.Contains("interrupted", StringComparison.Ordinal), Patience);
+        await Until.Holds("the copy is interrupted", async () => (await Full.Cli("job", "watch", $"{job}", "--node", Target.Name)).Out.Contains("interrupted", StringComparison.Ordinal), Timeout);
         Assert.Equal("running", (await JobAsync(job)).GetProperty("state").GetString());
         network.Heal();
-        Assert.Equal("done", (await EndAsync(job)).GetProperty("state").GetString());
+        Assert.Equal("done", (await WaitForJobAsync(job)).GetProperty("state").GetString());
         Assert.Equal(Target, await NodeAsync());
-        Assert.Equal(there, List(HomeOf(Target)));
+        Assert.Equal(listing, List(HomeOf(Target)));
         Assert.InRange(SentBy(source) - before, Megabytes << 20, Megabytes * 5L << 18);
 
         // A disk that is too small is detected before copying. A disk that fills up during the copy causes no data loss.
-        var full = await FailAsync("not enough free space");
+        var full = await MoveToSmallDiskAsync("not enough free space");
         Shell.Run("mount", "-o", "remount,size=400m", full);
         job = await MoveAsync(Full, "--limit", "4MiB/s");
-        await Until.Holds("a part of it has arrived", () => Task.FromResult(ArrivedOn(Full) > Megabytes << 17), Patience);
+        await Until.Holds("a part of it has arrived", () => Task.FromResult(ArrivedOn(Full) > Megabytes << 17), Timeout);
         Shell.Run("mount", "-o", $"remount,size={Megabytes / 2}m", full);
-        await RequireTakenBackAsync(job, "has no room for the rest");
+        await RequireRolledBackAsync(job, "has no room for the rest");
     }
 
     public new void Dispose()
@@ -99,8 +99,8 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
     /// <summary>Returns the number of bytes that the node has sent over the network.</summary>
     private static long SentBy(Node node)
     {
-        var said = Shell.Run(node.Habitat.Entrance[0], [.. node.Habitat.Entrance.Skip(1), "cat", "/proc/net/dev"]);
-        return long.Parse(said.Split('\n').Single(line => line.Contains("host0:", StringComparison.Ordinal)).Split(':')[1].Split(' ', StringSplitOptions.RemoveEmptyEntries)[8], CultureInfo.InvariantCulture);
+        var output = Shell.Run(node.Habitat.CommandPrefix[0], [.. node.Habitat.CommandPrefix.Skip(1), "cat", "/proc/net/dev"]);
+        return long.Parse(output.Split('\n').Single(line => line.Contains("host0:", StringComparison.Ordinal)).Split(':')[1].Split(' ', StringSplitOptions.RemoveEmptyEntries)[8], CultureInfo.InvariantCulture);
     }
 
     /// <summary>Returns how many bytes of the large file have arrived. The file is written in place.</summary>
@@ -108,25 +108,25 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
         Directory.Exists(Path.GetDirectoryName(HomeOf(node))) && Directory.GetDirectories(Path.GetDirectoryName(HomeOf(node))!, "0.copying-*").Select(folder => new FileInfo(Path.Combine(folder, "home", "odd", "large"))).FirstOrDefault() is { Exists: true } file ? file.Length : 0;
 
     /// <returns>The third node's homes directory.</returns>
-    private async Task<string> FailAsync(string reason)
+    private async Task<string> MoveToSmallDiskAsync(string reason)
     {
         var homes = Path.Combine(Full.DataDir, "homes");
         Directory.CreateDirectory(homes);
         Shell.Run("mount", "-t", "tmpfs", "-o", "size=100m,mode=0711", "homes", homes);
-        await RequireTakenBackAsync(await MoveAsync(Full), reason);
+        await RequireRolledBackAsync(await MoveAsync(Full), reason);
         return homes;
     }
 
     /// <summary>
     /// Asserts that the job failed with the given reason, the source still serves, and nothing is left on the target.
     /// </summary>
-    private async Task RequireTakenBackAsync(long job, string reason)
+    private async Task RequireRolledBackAsync(long job, string reason)
     {
-        var end = await EndAsync(job);
+        var end = await WaitForJobAsync(job);
         Assert.Equal("failed", end.GetProperty("state").GetString());
         Assert.Contains(reason, end.GetProperty("message").GetString(), StringComparison.Ordinal);
         Assert.Equal(Target, await NodeAsync());
-        await Until.Holds("nothing of the copy is left", () => Task.FromResult(ArrivedOn(Full) == 0), Patience);
+        await Until.Holds("nothing of the copy is left", () => Task.FromResult(ArrivedOn(Full) == 0), Timeout);
     }
 
     private async Task ApplyAsync()
@@ -136,15 +136,15 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "60s")).Ok();
         if (await NodeAsync() != Nodes[0])
         {
-            await EndAsync(await MoveAsync(Nodes[0]));
+            await WaitForJobAsync(await MoveAsync(Nodes[0]));
         }
     }
 
     private async Task<long> MoveAsync(Node to, params string[] more) =>
         (await Nodes[0].CliJson(["component", "move", Instance, "--to", to.Name, "--detach", .. more])).Ok().Json.GetProperty("job").GetInt64();
 
-    private async Task<JsonElement> EndAsync(long job) =>
-        (await Until.Found($"job {job} has ended", async () => await JobAsync(job) is var now && now.GetProperty("state").GetString() is "done" or "failed" or "cancelled" ? (object)now : null, Patience)) is JsonElement end ? end : default;
+    private async Task<JsonElement> WaitForJobAsync(long job) =>
+        (await Until.Found($"job {job} has ended", async () => await JobAsync(job) is var now && now.GetProperty("state").GetString() is "done" or "failed" or "cancelled" ? (object)now : null, Timeout)) is JsonElement end ? end : default;
 
     private async Task<JsonElement> JobAsync(long job) => (await Nodes[0].CliJson("job", "show", $"{job}")).Ok().Json;
 

@@ -10,7 +10,7 @@ namespace EndToEnd.Components;
 public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output), IDisposable
 {
     private const string Core = "core/0";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     [LabFact("rsync")]
     [Trait("requirement", "S1")]
@@ -24,29 +24,29 @@ public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output
         var target = Nodes.Nodes.First(node => node != source);
         var odd = await FillAsync(HomeOf(source));
 
-        writer.Measure();
-        var said = (await Nodes[0].Cli("component", "move", Core, "--to", target.Name, "--timeout", "40s")).Ok();
-        Assert.Contains($"{Core} runs on {target.Name}", said.Out, StringComparison.Ordinal);
+        writer.ResetLongestGap();
+        var output = (await Nodes[0].Cli("component", "move", Core, "--to", target.Name, "--timeout", "40s")).Ok();
+        Assert.Contains($"{Core} runs on {target.Name}", output.Out, StringComparison.Ordinal);
         await WritesAsync(writer);
         Measured("nothing could be written to a core during its move for at most", writer.LongestGap);
         Assert.Equal(odd, await ListAsync(HomeOf(target)));
-        await Until.Holds("the former home is put aside", () => Task.FromResult(!Directory.Exists(HomeOf(source)) && Directory.GetDirectories(Path.GetDirectoryName(HomeOf(source))!, "0.moved-*").Length == 1), Patience);
+        await Until.Holds("the former home is put aside", () => Task.FromResult(!Directory.Exists(HomeOf(source)) && Directory.GetDirectories(Path.GetDirectoryName(HomeOf(source))!, "0.moved-*").Length == 1), Timeout);
 
         // The target loses power during the first copy of the move back. The job resumes where it stopped.
         File.WriteAllBytes(Path.Combine(HomeOf(target), "large"), new byte[30_000_000]);
         (await Nodes[0].Cli("component", "move", Core, "--to", source.Name, "--limit", "5MiB/s", "--detach")).Ok();
-        await Until.Holds("something was copied", () => Task.FromResult(Directory.GetDirectories(Path.GetDirectoryName(HomeOf(source))!, "0.copying-*").SelectMany(Directory.GetDirectories).SelectMany(Directory.GetFiles).Any(file => file.EndsWith("large", StringComparison.Ordinal))), Patience);
+        await Until.Holds("something was copied", () => Task.FromResult(Directory.GetDirectories(Path.GetDirectoryName(HomeOf(source))!, "0.copying-*").SelectMany(Directory.GetDirectories).SelectMany(Directory.GetFiles).Any(file => file.EndsWith("large", StringComparison.Ordinal))), Timeout);
         NodeProcesses.KillAll(source);
         await source.StartAsync();
-        await Until.Holds("the job is done", async () => (await JobAsync()).GetProperty("state").GetString() == "done", Patience);
+        await Until.Holds("the job is done", async () => (await JobAsync()).GetProperty("state").GetString() == "done", Timeout);
         await WritesAsync(writer);
         Assert.Equal(30_000_000, new FileInfo(Path.Combine(HomeOf(source), "large")).Length);
 
         // A cancelled move changes nothing and leaves no partial copy.
         (await Nodes[0].Cli("component", "move", Core, "--to", target.Name, "--limit", "1MiB/s", "--detach")).Ok();
         (await Nodes[0].Cli("job", "cancel", $"{(await JobAsync()).GetProperty("id").GetInt64()}")).Ok();
-        await Until.Holds("the job is cancelled", async () => (await JobAsync()).GetProperty("state").GetString() == "cancelled", Patience);
-        await Until.Holds("its copy is deleted", () => Task.FromResult(Directory.GetDirectories(Path.GetDirectoryName(HomeOf(target))!, "0.copying-*").Length == 0), Patience);
+        await Until.Holds("the job is cancelled", async () => (await JobAsync()).GetProperty("state").GetString() == "cancelled", Timeout);
+        await Until.Holds("its copy is deleted", () => Task.FromResult(Directory.GetDirectories(Path.GetDirectoryName(HomeOf(target))!, "0.copying-*").Length == 0), Timeout);
         Assert.Equal(source.Name, (await NodeOfAsync(Core)).Name);
 
         // With 'home: move', the instance leaves a drained node automatically.
@@ -72,7 +72,7 @@ public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output
     private static Task WritesAsync(EventWriter writer)
     {
         var written = writer.Count;
-        return Until.Holds("events are written again", () => Task.FromResult(writer.Count > written + 20), Patience);
+        return Until.Holds("events are written again", () => Task.FromResult(writer.Count > written + 20), Timeout);
     }
 
     private async Task<EventWriter> StartAsync(string user)
@@ -110,10 +110,10 @@ public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output
     private static async Task<string> RunAsync(string folder, string script)
     {
         using var shell = Process.Start(new ProcessStartInfo("/bin/sh", ["-ec", script]) { WorkingDirectory = folder, RedirectStandardOutput = true })!;
-        var said = await shell.StandardOutput.ReadToEndAsync();
+        var output = await shell.StandardOutput.ReadToEndAsync();
         await shell.WaitForExitAsync();
         Assert.Equal(0, shell.ExitCode);
-        return said;
+        return output;
     }
 
     private async Task ApplyAsync(string more)

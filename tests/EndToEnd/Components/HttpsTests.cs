@@ -17,18 +17,18 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
     private const int Authority = 3;
     private const string AuthorityAddress = "10.77.0.4";
     private const int DaysValid = 20;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan Watched = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ObservationTime = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentQueue<(long BeganMs, long TookMs, string Answer)> _answers = [];
     private LabNetwork _network = null!;
 
     [LabFact("ip", "nft", "nginx", "lego", "pebble", "python3")]
     [Trait("requirement", "T2")]
-    public async Task T2_three_commands_bring_https_and_it_stays_while_nodes_die_and_certificates_change()
+    public async Task T2_three_commands_set_up_https_and_it_keeps_working_while_nodes_die_and_certificates_change()
     {
         _network = Own(new LabNetwork(Authority + 1));
-        await Nodes.FormAsync([.. _network.Habitats.Take(Authority).Select(place => place with { Environment = new Dictionary<string, string> { ["PRYVD_DNS"] = $"{place.Listen!.Address}:53" } })]);
+        await Nodes.FormAsync([.. _network.Habitats.Take(Authority).Select(habitat => habitat with { Environment = new Dictionary<string, string> { ["PRYVD_DNS"] = $"{habitat.Listen!.Address}:53" } })]);
         using var authority = await AuthorityAsync();
         try
         {
@@ -37,10 +37,10 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
             var began = Stopwatch.GetTimestamp();
             (await Nodes[0].Cli("var", "set", "https.email=ops@example.com", $"https.server=https://{AuthorityAddress}:14000/dir")).Ok();
             (await Nodes[0].Cli("component", "apply", await ExampleAsync(), "--yes", "--timeout", "40s")).Ok();
-            await CertifyAsync();
-            await Until.Holds("a client trusts the certificate", () => Task.FromResult(Ask("/").StartsWith("nginx on n", StringComparison.Ordinal)), Patience);
+            await IssueCertificatesAsync();
+            await Until.Holds("a client trusts the certificate", () => Task.FromResult(Fetch("/").StartsWith("nginx on n", StringComparison.Ordinal)), Timeout);
             Measured("from the first command to an answer over HTTPS", Stopwatch.GetElapsedTime(began));
-            await Until.Holds("the path leads to the other component", () => Task.FromResult(Ask("/api").StartsWith("api on n", StringComparison.Ordinal) && Ask("/apis").StartsWith("nginx on n", StringComparison.Ordinal)), Patience);
+            await Until.Holds("the path leads to the other component", () => Task.FromResult(Fetch("/api").StartsWith("api on n", StringComparison.Ordinal) && Fetch("/apis").StartsWith("nginx on n", StringComparison.Ordinal)), Timeout);
 
             using var client = StartClient();
             try
@@ -52,7 +52,7 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
                 client.Kill();
             }
 
-            await Until.Holds("the certificate is also for all names below", () => Task.FromResult(Served().Contains($"DNS:*.{Site}", StringComparison.Ordinal)), Patience);
+            await Until.Holds("the certificate is also for all names below", () => Task.FromResult(ServedCertificate().Contains($"DNS:*.{Site}", StringComparison.Ordinal)), Timeout);
         }
         finally
         {
@@ -61,9 +61,9 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>A directory at the front of the instances' PATH.</summary>
-    private string Newer => Directory.CreateDirectory(Nodes[0].PathOf("newer")).FullName;
+    private string PathOverrideDirectory => Directory.CreateDirectory(Nodes[0].PathOf("newer")).FullName;
 
-    private async Task CertifyAsync()
+    private async Task IssueCertificatesAsync()
     {
         var run = await Nodes[0].Cli("component", "trigger", "certificates", "--timeout", "40s");
         Assert.True(run.ExitCode == 0, $"{run.Out}{run.Error}\n{(await Nodes[0].Cli("logs", "certificates")).Out}");
@@ -71,42 +71,42 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
 
     private async Task DisturbAsync()
     {
-        await CountedAsync("nothing happened", () => Task.CompletedTask);
-        await CountedAsync("a node had lost its power", () =>
+        await CountFailuresAsync("nothing happened", () => Task.CompletedTask);
+        await CountFailuresAsync("a node had lost its power", () =>
         {
             _network.PowerOff(1);
-            Nodes[1].MakeSureItIsDead();
+            Nodes[1].KillIfRunning();
             return Task.CompletedTask;
         });
-        await CountedAsync("the node came back", async () =>
+        await CountFailuresAsync("the node came back", async () =>
         {
             _network.PlugIn(1);
             await Nodes[1].StartAsync();
             await Nodes.VotersAsync(3);
         });
-        await CountedAsync("a certificate with more names came, from lego 5", async () =>
+        await CountFailuresAsync("a certificate with more names came, from lego 5", async () =>
         {
-            var former = Served();
-            File.Copy(Shell.Script("lego5.sh"), Path.Combine(Newer, "lego"));
+            var previous = ServedCertificate();
+            File.Copy(Shell.Script("lego5.sh"), Path.Combine(PathOverrideDirectory, "lego"));
             (await Nodes[0].Cli("var", "set", $"https.hosts={Site} *.{Site}")).Ok();
-            await CertifyAsync();
-            await Until.Holds("the new certificate is served", () => Task.FromResult(Served() != former), Patience);
+            await IssueCertificatesAsync();
+            await Until.Holds("the new certificate is served", () => Task.FromResult(ServedCertificate() != previous), Timeout);
         });
-        await CountedAsync("the component was restarted on one node after the other", async () => (await Nodes[0].Cli("component", "restart", "nginx", "--yes", "--timeout", "40s")).Ok());
+        await CountFailuresAsync("the component was restarted on one node after the other", async () => (await Nodes[0].Cli("component", "restart", "nginx", "--yes", "--timeout", "40s")).Ok());
     }
 
     /// <summary>
     /// Runs an action, and reports and checks the client's failed requests during the action and for ten seconds afterwards.
     /// </summary>
-    private async Task CountedAsync(string what, Func<Task> act)
+    private async Task CountFailuresAsync(string what, Func<Task> act)
     {
         var began = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         await act();
-        await Task.Delay(Watched);
+        await Task.Delay(ObservationTime);
         var answers = _answers.Where(item => item.BeganMs >= began).ToList();
         var failed = answers.FindAll(item => !item.Answer.EndsWith("200 OK", StringComparison.Ordinal));
         Measured($"while and after {what}: of {answers.Count} requests {failed.Count} failed{string.Concat(failed.GroupBy(item => item.Answer).Select(group => $", {group.Count()} with '{group.Key}'"))}; the slowest took", TimeSpan.FromMilliseconds(answers.Max(item => item.TookMs)));
-        Assert.True(answers.Count > 50 * Watched.TotalSeconds, $"only {answers.Count} requests were answered");
+        Assert.True(answers.Count > 50 * ObservationTime.TotalSeconds, $"only {answers.Count} requests were answered");
         Assert.True(failed.Count <= answers.Count / 20, $"{failed.Count} of {answers.Count} requests failed");
     }
 
@@ -124,15 +124,15 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
         return client;
     }
 
-    private string Ask(string path) => On(Authority, "curl", "-sS", "--max-time", "5", "--cacert", Nodes[0].PathOf("root.pem"), "--resolve", $"{Site}:443:10.77.0.1", $"https://{Site}{path}");
+    private string Fetch(string path) => RunOn(Authority, "curl", "-sS", "--max-time", "5", "--cacert", Nodes[0].PathOf("root.pem"), "--resolve", $"{Site}:443:10.77.0.1", $"https://{Site}{path}");
 
-    private string Served() => On(Authority, "sh", "-c", $"openssl s_client -connect 10.77.0.1:443 -servername {Site} </dev/null 2>/dev/null | openssl x509 -noout -serial -ext subjectAltName");
+    private string ServedCertificate() => RunOn(Authority, "sh", "-c", $"openssl s_client -connect 10.77.0.1:443 -servername {Site} </dev/null 2>/dev/null | openssl x509 -noout -serial -ext subjectAltName");
 
     /// <summary>Starts a test CA that resolves names through the nodes' DNS.</summary>
     private async Task<Process> AuthorityAsync()
     {
         var (key, certificate, settings) = (Nodes[0].PathOf("pebble.key"), Nodes[0].PathOf("pebble.pem"), Nodes[0].PathOf("pebble.json"));
-        On(Authority, "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", key, "-out", certificate, "-subj", "/CN=authority", "-addext", $"subjectAltName=IP:{AuthorityAddress}");
+        RunOn(Authority, "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", key, "-out", certificate, "-subj", "/CN=authority", "-addext", $"subjectAltName=IP:{AuthorityAddress}");
         await File.WriteAllTextAsync(settings, JsonSerializer.Serialize(new
         {
             pebble = new
@@ -151,7 +151,7 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
         authority.BeginOutputReadLine();
         await Until.Holds("the authority has a root", async () =>
         {
-            var root = On(Authority, "curl", "-sk", $"https://{AuthorityAddress}:15000/roots/0");
+            var root = RunOn(Authority, "curl", "-sk", $"https://{AuthorityAddress}:15000/roots/0");
             await File.WriteAllTextAsync(Nodes[0].PathOf("root.pem"), root);
             return root.Contains("BEGIN CERTIFICATE", StringComparison.Ordinal);
         });
@@ -174,13 +174,13 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
     private async Task<string> ExampleAsync()
     {
         var file = Nodes[0].PathOf("https.yaml");
-        await File.WriteAllTextAsync(Path.Combine(Newer, ".curlrc"), $"resolve = \"{Site}:80:10.77.0.1\"\ncacert = \"{Nodes[0].PathOf("pebble.pem")}\"\n");
-        await File.WriteAllTextAsync(file, (await File.ReadAllTextAsync(ExampleTests.Example("https"))).Replace("--dns.disable-cp", "--dns.disable-cp --dns.resolvers 10.77.0.1:53", StringComparison.Ordinal).Replace("wait 1s", "wait 1s --dns.resolvers 10.77.0.1:53", StringComparison.Ordinal).Replace("  EMAIL:", $"  PATH: {Newer}:{AppContext.BaseDirectory}:/usr/sbin:/usr/bin:/sbin:/bin\n  CURL_HOME: {Newer}\n  LEGO_CA_CERTIFICATES: {Nodes[0].PathOf("pebble.pem")}\n  EMAIL:", StringComparison.Ordinal));
+        await File.WriteAllTextAsync(Path.Combine(PathOverrideDirectory, ".curlrc"), $"resolve = \"{Site}:80:10.77.0.1\"\ncacert = \"{Nodes[0].PathOf("pebble.pem")}\"\n");
+        await File.WriteAllTextAsync(file, (await File.ReadAllTextAsync(ExampleTests.Example("https"))).Replace("--dns.disable-cp", "--dns.disable-cp --dns.resolvers 10.77.0.1:53", StringComparison.Ordinal).Replace("wait 1s", "wait 1s --dns.resolvers 10.77.0.1:53", StringComparison.Ordinal).Replace("  EMAIL:", $"  PATH: {PathOverrideDirectory}:{AppContext.BaseDirectory}:/usr/sbin:/usr/bin:/sbin:/bin\n  CURL_HOME: {PathOverrideDirectory}\n  LEGO_CA_CERTIFICATES: {Nodes[0].PathOf("pebble.pem")}\n  EMAIL:", StringComparison.Ordinal));
         return file;
     }
 
     private Process Start(int host, string program, IEnumerable<string> arguments) =>
         Process.Start(new ProcessStartInfo("nsenter", [$"--net={_network.Namespace(host)}", program, .. arguments]) { RedirectStandardOutput = true })!;
 
-    private string On(int host, string program, params string[] arguments) => Shell.TryRun("nsenter", [$"--net={_network.Namespace(host)}", program, .. arguments]).Text;
+    private string RunOn(int host, string program, params string[] arguments) => Shell.TryRun("nsenter", [$"--net={_network.Namespace(host)}", program, .. arguments]).Text;
 }

@@ -10,8 +10,8 @@ namespace EndToEnd.Components;
 public sealed class LogCollectingTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int FloodBytes = 8_000_000;
-    private const int MostBytesBetween = 2_000_000;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private const int MaxCrossDatacenterBytes = 2_000_000;
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [LabFact("ip", "nft")]
     [Trait("requirement", "V3")]
@@ -24,8 +24,8 @@ public sealed class LogCollectingTests(ITestOutputHelper output) : ClusterTest(o
         await ApplyAsync("counter", "a", "echo mark-$((1000*1000)); i=0; while :; do echo count $i; i=$((i+1)); sleep 0.05; done");
         var before = Received(Nodes[2]);
         await ApplyAsync("flood", "a", $"yes mark-$((1000*1000)) {new string('x', 200)} | head -c {FloodBytes}; echo flood-$((1000*1000)); exec sleep 100000");
-        await FoundAsync(Nodes[0], "flood-1000000", "flood");
-        Assert.InRange(Received(Nodes[2]) - before, 0, MostBytesBetween);
+        await WaitUntilFoundAsync(Nodes[0], "flood-1000000", "flood");
+        Assert.InRange(Received(Nodes[2]) - before, 0, MaxCrossDatacenterBytes);
 
         foreach (var node in new[] { Nodes[0], Nodes[1] })
         {
@@ -33,7 +33,7 @@ public sealed class LogCollectingTests(ITestOutputHelper output) : ClusterTest(o
             await node.StartAsync();
         }
 
-        await FoundAsync(Nodes[0], $"count {await LastAsync() + 20}", "counter");
+        await WaitUntilFoundAsync(Nodes[0], $"count {await LastAsync() + 20}", "counter");
         var counted = (await NumbersAsync()).ToList();
         Assert.Equal(Enumerable.Range(0, counted.Count), counted);
 
@@ -43,20 +43,20 @@ public sealed class LogCollectingTests(ITestOutputHelper output) : ClusterTest(o
 
         await ApplyAsync("elsewhere", "b", "echo there-$((1000*1000)); exec sleep 100000");
         (await Nodes[0].Cli("var", "set", "pryvd.logs.send_to=a")).Ok();
-        await FoundAsync(Nodes[0], "there-1000000", "elsewhere");
-        await FoundAsync(Nodes[2], "there-1000000", "elsewhere");
+        await WaitUntilFoundAsync(Nodes[0], "there-1000000", "elsewhere");
+        await WaitUntilFoundAsync(Nodes[2], "there-1000000", "elsewhere");
         Assert.Equal("", (await Nodes[2].Cli("logs", "--search", "counter")).Ok().Out);
 
         // Logs that a node collected can still be searched after it loses the duty.
         (await Nodes[1].Cli("node", "tag", "n1", "duty.logs=no")).Ok();
         (await Nodes[1].Cli("node", "tag", "n2", "duty.logs=yes")).Ok();
-        await FoundAsync(Nodes[1], "flood-1000000", "flood");
+        await WaitUntilFoundAsync(Nodes[1], "flood-1000000", "flood");
     }
 
     private async Task FormAsync()
     {
         var network = Own(new LabNetwork(3));
-        await Nodes.FormAsync([.. network.Habitats.Select((place, i) => place with
+        await Nodes.FormAsync([.. network.Habitats.Select((habitat, i) => habitat with
         {
             Environment = new Dictionary<string, string> { ["PRYVD_DATACENTER"] = i < 2 ? "a" : "b", ["PRYVD_DUTIES"] = i == 0 ? "manager,worker,logs" : "manager,worker" },
         })]);
@@ -69,8 +69,8 @@ public sealed class LogCollectingTests(ITestOutputHelper output) : ClusterTest(o
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--detach")).Ok();
     }
 
-    private async Task FoundAsync(Node node, string text, string component) => Measured($"{text} is found", await Until.Holds(
-        $"{node.Name} finds '{text}'", async () => (await node.Cli("logs", "--search", component, "--grep", text)).Out.Contains(text, StringComparison.Ordinal), Patience));
+    private async Task WaitUntilFoundAsync(Node node, string text, string component) => Measured($"{text} is found", await Until.Holds(
+        $"{node.Name} finds '{text}'", async () => (await node.Cli("logs", "--search", component, "--grep", text)).Out.Contains(text, StringComparison.Ordinal), Timeout));
 
     private async Task<IEnumerable<int>> NumbersAsync() => (await Nodes[0].Cli("logs", "--search", "counter", "--grep", "count ", "-n", "0")).Ok().Out
         .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => int.Parse(line[(line.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture));

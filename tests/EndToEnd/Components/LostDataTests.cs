@@ -6,41 +6,41 @@ namespace EndToEnd.Components;
 /// <summary>R3, invariant 11: the folder of a home has been moved away.</summary>
 public sealed class LostDataTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [Fact]
     [Trait("requirement", "R3")]
-    public async Task Invariant_11_an_instance_without_its_data_is_not_started_until_somebody_gives_it_a_folder_or_gives_it_up()
+    public async Task Invariant_11_an_instance_without_its_data_is_not_started_until_an_operator_adopts_a_folder_or_abandons_the_data()
     {
         await Nodes.FormThreeAsync();
         await ApplyAsync(1);
-        var name = await OfInstanceAsync("node");
+        var name = await InstanceFieldAsync("node");
         var node = Nodes.Nodes.Single(item => item.Name == name);
-        var asked = Nodes.Others(node)[0];
+        var apiNode = Nodes.Others(node)[0];
         var home = Path.Combine(node.DataDir, "homes", "keeper", "0");
-        (await asked.Cli("component", "adopt", "keeper/0", "--from", "/nowhere")).Refused(5, "has its data");
+        (await apiNode.Cli("component", "adopt", "keeper/0", "--from", "/nowhere")).Refused(5, "has its data");
 
-        await TakeAwayAsync(asked, home, node.PathOf("moved"));
-        foreach (var said in new[] { await asked.Cli("component", "list"), await asked.Cli("component", "show", "keeper"), await asked.Cli("component", "explain", "keeper/0") })
+        await MoveHomeAwayAsync(apiNode, home, node.PathOf("moved"));
+        foreach (var result in new[] { await apiNode.Cli("component", "list"), await apiNode.Cli("component", "show", "keeper"), await apiNode.Cli("component", "explain", "keeper/0") })
         {
-            var text = string.Concat((said.Ok().Out + said.Error).Where(letter => !char.IsWhiteSpace(letter)));
+            var text = string.Concat((result.Ok().Out + result.Error).Where(character => !char.IsWhiteSpace(character)));
             Assert.Contains("pryvdcomponentadoptkeeper/0--fromFOLDER", text, StringComparison.Ordinal);
             Assert.Contains("pryvdcomponentforget-datakeeper/0", text, StringComparison.Ordinal);
         }
 
         Assert.False(Directory.Exists(home));
-        (await asked.Cli("component", "adopt", "keeper/0", "--from", node.PathOf("moved"))).Ok();
-        await StateAsync("healthy");
+        (await apiNode.Cli("component", "adopt", "keeper/0", "--from", node.PathOf("moved"))).Ok();
+        await WaitForStateAsync("healthy");
         Assert.Equal("kept\nkept\n", await File.ReadAllTextAsync(Path.Combine(home, "kept")));
 
-        await TakeAwayAsync(asked, home, node.PathOf("again"));
-        (await asked.Cli("component", "forget-data", "keeper/0")).Refused(2, "--yes");
-        (await asked.Cli("component", "forget-data", "keeper/0", "--yes")).Ok();
-        await StateAsync("healthy");
+        await MoveHomeAwayAsync(apiNode, home, node.PathOf("again"));
+        (await apiNode.Cli("component", "forget-data", "keeper/0")).Refused(2, "--yes");
+        (await apiNode.Cli("component", "forget-data", "keeper/0", "--yes")).Ok();
+        await WaitForStateAsync("healthy");
         Assert.Equal("kept\n", await File.ReadAllTextAsync(Path.Combine(home, "kept")));
 
         node.Kill();
-        (await asked.Cli("component", "forget-data", "keeper/0", "--yes")).Refused(5, "it cannot be reached", "Try again when the node is back.");
+        (await apiNode.Cli("component", "forget-data", "keeper/0", "--yes")).Refused(5, "it cannot be reached", "Try again when the node is back.");
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class LostDataTests(ITestOutputHelper output) : ClusterTest(output
 
         Assert.Contains("a later keeper/2 continues with it", await ApplyAsync(1), StringComparison.Ordinal);
         await Until.Holds("two are removed", async () =>
-            (await Nodes[0].CliJson("component", "show", "keeper")).Ok().Json.GetProperty("component").GetProperty("instances").GetArrayLength() == 1, Patience);
+            (await Nodes[0].CliJson("component", "show", "keeper")).Ok().Json.GetProperty("component").GetProperty("instances").GetArrayLength() == 1, Timeout);
         Assert.Contains("and it continues with that data", await ApplyAsync(3), StringComparison.Ordinal);
         foreach (var node in Nodes.Nodes)
         {
@@ -73,17 +73,17 @@ public sealed class LostDataTests(ITestOutputHelper output) : ClusterTest(output
         return (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "40s")).Ok().Out;
     }
 
-    private async Task TakeAwayAsync(Node asked, string home, string to)
+    private async Task MoveHomeAwayAsync(Node apiNode, string home, string to)
     {
-        (await asked.Cli("component", "stop", "keeper")).Ok();
-        await StateAsync("stopped");
+        (await apiNode.Cli("component", "stop", "keeper")).Ok();
+        await WaitForStateAsync("stopped");
         Directory.Move(home, to);
-        (await asked.Cli("component", "start", "keeper")).Ok();
-        await StateAsync("data_lost");
+        (await apiNode.Cli("component", "start", "keeper")).Ok();
+        await WaitForStateAsync("data_lost");
     }
 
-    private Task StateAsync(string state) => Until.Holds($"it is {state}", async () => await OfInstanceAsync("state") == state, Patience);
+    private Task WaitForStateAsync(string state) => Until.Holds($"it is {state}", async () => await InstanceFieldAsync("state") == state, Timeout);
 
-    private async Task<string?> OfInstanceAsync(string field) =>
+    private async Task<string?> InstanceFieldAsync(string field) =>
         (await Nodes[0].CliJson("component", "show", "keeper")).Ok().Json.GetProperty("component").GetProperty("instances")[0].GetProperty(field).GetString();
 }

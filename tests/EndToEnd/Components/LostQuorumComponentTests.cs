@@ -9,14 +9,14 @@ namespace EndToEnd.Components;
 [Trait("Length", "Long")]
 public sealed class LostQuorumComponentTests(ITestOutputHelper output) : BeatingTest(output)
 {
-    private static readonly TimeSpan Dead = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DeadTimeout = TimeSpan.FromSeconds(2);
     private const int Timeouts = 6;
 
     [LabFact("ip", "nft")]
     [Trait("requirement", "R8")]
-    public async Task R8_without_a_quorum_what_is_leased_ends_the_others_go_on_and_all_come_back_by_themselves()
+    public async Task R8_without_a_quorum_only_leased_instances_stop_and_they_restart_automatically_afterwards()
     {
-        var network = await FormNetworkAsync(3, Dead);
+        var network = await FormNetworkAsync(3, DeadTimeout);
         var before = Beats.Alive(Waiter).Concat(Beats.Alive(Loose)).ToList();
 
         var cutAt = Beats.Now;
@@ -28,13 +28,13 @@ public sealed class LostQuorumComponentTests(ITestOutputHelper output) : Beating
         await Until.Holds("long enough", () =>
         {
             Assert.Empty(Beats.Alive(Leased));
-            return Task.FromResult(Beats.Now - cutAt > Timeouts * Dead.TotalNanoseconds);
+            return Task.FromResult(Beats.Now - cutAt > Timeouts * DeadTimeout.TotalNanoseconds);
         });
         Assert.Equal(Pids(before), Pids([.. Beats.Alive(Waiter), .. Beats.Alive(Loose)]));
 
         network.Heal();
         Measured("healed to all ready", await Nodes.VotersAsync(3));
-        await WholeAsync();
+        await WaitForAllAliveAsync();
         Beats.RequireNeverTwo(Leased);
         Assert.Equal(Pids(before), Pids([.. Beats.Alive(Waiter), .. Beats.Alive(Loose)]));
         await Nodes.SameDigestAsync();

@@ -14,9 +14,9 @@ public sealed class ManyInstancesTests(ITestOutputHelper output) : ClusterTest(o
     private const int Leased = 3;
 
     /// <summary>Timeout of a single CLI command. If an apply times out, the test repeats it.</summary>
-    private const string CommandPatience = "30s";
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(20);
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(50);
+    private const string CommandTimeout = "30s";
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(20);
+    private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(50);
     private static readonly int Many = int.Parse(Environment.GetEnvironmentVariable("MANY") ?? "1000", CultureInfo.InvariantCulture);
 
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(10) };
@@ -25,7 +25,7 @@ public sealed class ManyInstancesTests(ITestOutputHelper output) : ClusterTest(o
 
     [Fact]
     [Trait("Length", "Long")]
-    public async Task Leased_instances_answer_while_a_thousand_others_come_change_and_go()
+    public async Task Leased_instances_answer_while_a_thousand_others_are_started_updated_and_deleted()
     {
         await Nodes.FormOneAsync();
         await ApplyAsync("served", $$"""
@@ -38,7 +38,7 @@ public sealed class ManyInstancesTests(ITestOutputHelper output) : ClusterTest(o
             """);
         var guard = NodeProcesses.Guard(Nodes[0]);
         using var stop = new CancellationTokenSource();
-        var load = (await TargetsAsync()).Select(target => AskAsync(target, stop.Token)).ToList();
+        var load = (await TargetsAsync()).Select(target => SendRequestsAsync(target, stop.Token)).ToList();
         Assert.Equal(Leased, load.Count);
 
         await TimedAsync($"{Many} instances started", () => ApplyManyAsync("one"));
@@ -63,8 +63,8 @@ public sealed class ManyInstancesTests(ITestOutputHelper output) : ClusterTest(o
 
     private async Task DeleteManyAsync()
     {
-        (await Nodes[0].Cli("component", "delete", "many", "--yes", "--timeout", CommandPatience)).Ok();
-        await Until.Holds("nothing of them runs", () => Task.FromResult(NodeProcesses.Components(Nodes[0]).Count <= Leased), Patience);
+        (await Nodes[0].Cli("component", "delete", "many", "--yes", "--timeout", CommandTimeout)).Ok();
+        await Until.Holds("nothing of them runs", () => Task.FromResult(NodeProcesses.Components(Nodes[0]).Count <= Leased), Timeout);
     }
 
     private Task ApplyManyAsync(string text) => ApplyAsync("many", $$"""
@@ -82,20 +82,20 @@ public sealed class ManyInstancesTests(ITestOutputHelper output) : ClusterTest(o
             $"{name} runs as its file says",
             async () =>
             {
-                var result = await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", CommandPatience);
+                var result = await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", CommandTimeout);
                 Assert.True(result.ExitCode is 0 or 1, $"{result}");
                 return result.ExitCode == 0;
             },
-            Patience);
+            Timeout);
     }
 
     private async Task<IReadOnlyList<Uri>> TargetsAsync() =>
         [.. (await Nodes[0].CliJson("route", "list")).Ok().Json.GetProperty("routes").EnumerateArray().First().GetProperty("targets").EnumerateArray()
             .Select(target => new Uri($"http://{target.GetProperty("address").GetString()}:{target.GetProperty("port").GetInt32()}/"))];
 
-    private async Task AskAsync(Uri target, CancellationToken stop)
+    private async Task SendRequestsAsync(Uri target, CancellationToken stop)
     {
-        using var timer = new PeriodicTimer(Pace);
+        using var timer = new PeriodicTimer(RequestInterval);
         using var ending = stop.Register(timer.Dispose);
         while (await timer.WaitForNextTickAsync(CancellationToken.None))
         {

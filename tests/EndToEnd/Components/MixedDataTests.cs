@@ -149,7 +149,7 @@ public sealed class MixedDataTests(ITestOutputHelper output) : ClusterTest(outpu
     {
         var home = await HomeAsync();
         var image = home.PathOf("image");
-        await TestCluster.StartNotedAsync(home);
+        await TestCluster.StartRecordedAsync(home);
         NodeProcesses.KillAll(home);
         using (var copy = Process.Start("cp", ["-a", home.DataDir, image]))
         {
@@ -159,7 +159,7 @@ public sealed class MixedDataTests(ITestOutputHelper output) : ClusterTest(outpu
 
         var inImage = Acknowledged();
         await home.StartAsync();
-        await TestCluster.StartNotedAsync(home);
+        await TestCluster.StartRecordedAsync(home);
         await RequireWritesUpToAsync(0, "a power cut");
 
         // Two seconds of records, so that the standby is newer by more than clocks may differ.

@@ -26,7 +26,7 @@ internal static class NodeProcesses
             Signals.Send(guard, Signals.Kill);
         }
 
-        foreach (var pid in Families(node))
+        foreach (var pid in InstanceProcesses(node))
         {
             Signals.Send(pid, Signals.Kill);
         }
@@ -36,10 +36,10 @@ internal static class NodeProcesses
     /// Returns the instances and all processes that they started. Also searches the arguments, because some programs, such as
     /// nginx, overwrite their environment.
     /// </summary>
-    private static List<int> Families(Node node)
+    private static List<int> InstanceProcesses(Node node)
     {
-        var heads = Components(node).Concat(ProcFiles.Pids().Where(pid => ProcFiles.Read(pid, "cmdline").Contains($"{node.DataDir}/", StringComparison.Ordinal))).ToHashSet();
-        return [.. ProcFiles.Pids().Where(pid => heads.Contains(pid) || heads.Contains(SessionOf(pid)))];
+        var leaders = Components(node).Concat(ProcFiles.Pids().Where(pid => ProcFiles.Read(pid, "cmdline").Contains($"{node.DataDir}/", StringComparison.Ordinal))).ToHashSet();
+        return [.. ProcFiles.Pids().Where(pid => leaders.Contains(pid) || leaders.Contains(SessionOf(pid)))];
     }
 
     private static int SessionOf(int pid) =>

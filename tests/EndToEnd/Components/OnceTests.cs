@@ -8,7 +8,7 @@ public sealed class OnceTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]
     [Trait("requirement", "R1")]
-    public async Task R1_what_runs_once_is_done_and_stays_so_until_somebody_asks_for_it_again()
+    public async Task R1_a_run_once_component_stays_done_until_it_is_restarted()
     {
         await Nodes.FormOneAsync();
         var file = Nodes[0].PathOf("job.yaml");

@@ -14,8 +14,8 @@ namespace EndToEnd.Components;
 public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Python = "/usr/bin/python3";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
-    private static readonly string Program = Path.Combine(Repository.Root, "tests/EndToEnd/Components/writing_programs.py");
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
+    private static readonly string Script = Path.Combine(Repository.Root, "tests/EndToEnd/Components/writing_programs.py");
 
     /// <summary>The path that must exist for each kind of program. SQLite is part of Python.</summary>
     private static readonly (string Kind, string Needs)[] Kinds =
@@ -26,21 +26,21 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
 
     [ResticFact]
     [Trait("requirement", "S5")]
-    public Task S5_a_database_without_hooks_is_saved_while_it_writes_and_its_copy_opens() => SaveWhileTheyWriteAsync("sqlite-wal");
+    public Task S5_a_database_without_hooks_is_backed_up_consistently_while_it_writes() => BackUpDuringWritesAsync("sqlite-wal");
 
     /// <summary>All programs write as fast as the disk allows, which takes up most of the machine.</summary>
     [ResticFact]
     [Trait("Length", "Long")]
     [Trait("requirement", "S5")]
-    public Task S5_so_are_all_kinds_at_once() => SaveWhileTheyWriteAsync([.. Kinds.Where(item => Path.Exists(item.Needs)).Select(item => item.Kind)]);
+    public Task S5_all_kinds_of_databases_are_backed_up_consistently_while_they_write() => BackUpDuringWritesAsync([.. Kinds.Where(item => Path.Exists(item.Needs)).Select(item => item.Kind)]);
 
     [ContainerFact]
     [Trait("Length", "Long")]
     [Trait("requirement", "S5")]
-    public async Task S5_so_are_databases_in_containers()
+    public async Task S5_databases_in_containers_are_backed_up_consistently_while_they_write()
     {
         var containers = Own(ContainerEngine.New(disk: 512));
-        ProgramImage.Make(containers, "localhost/programs:1");
+        ProgramImage.Build(containers, "localhost/programs:1");
         await Nodes.FormAsync(new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = containers.Socket } });
         const string loop = "n=0; while :; do n=$((n+1))";
         await ApplyAsync($$"""
@@ -56,10 +56,10 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
             command: [sh, -c, 'cd /data; initdb -A trust -U a -D server >/dev/null; postgres -D server -c listen_addresses= -c unix_socket_directories=/tmp -c max_wal_size=32MB & until psql -h /tmp -U a -c "create table numbers (n integer primary key, filling text)" postgres; do sleep 0.2; done; {{loop}}; psql -h /tmp -U a -qc "insert into numbers select m, repeat(m::text, 400) from generate_series($n * 10 - 9, $n * 10) m" postgres && echo $n >>acked; done']
             stop: { grace: 100ms }
             """);
-        await SavedAndOpenAsync([("redis", "redis"), ("postgres", "postgres")], "/data");
+        await BackUpAndVerifyAsync([("redis", "redis"), ("postgres", "postgres")], "/data");
     }
 
-    private async Task SaveWhileTheyWriteAsync(params string[] kinds)
+    private async Task BackUpDuringWritesAsync(params string[] kinds)
     {
         await Nodes.FormAsync(new Habitat());
 
@@ -67,10 +67,10 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
         File.SetUnixFileMode(Path.GetFullPath(Nodes[0].PathOf("..")), (UnixFileMode)0b111_001_001);
         foreach (var kind in kinds)
         {
-            await ApplyAsync($"component: {kind}\ncommand: [{Python}, {Program}, write, {kind}, .]\nstop: {{ grace: 100ms }}\n{(kind == "postgres" ? "user: nobody\n" : "")}");
+            await ApplyAsync($"component: {kind}\ncommand: [{Python}, {Script}, write, {kind}, .]\nstop: {{ grace: 100ms }}\n{(kind == "postgres" ? "user: nobody\n" : "")}");
         }
 
-        await SavedAndOpenAsync([.. kinds.Select(kind => (kind, kind))], "");
+        await BackUpAndVerifyAsync([.. kinds.Select(kind => (kind, kind))], "");
     }
 
     private async Task ApplyAsync(string file)
@@ -81,13 +81,13 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
     }
 
     /// <param name="components">Each component, with the kind of program that checks its restored copy.</param>
-    /// <param name="place">The path of the data within the home.</param>
-    private async Task SavedAndOpenAsync(IReadOnlyList<(string Component, string Kind)> components, string place)
+    /// <param name="dataPath">The path of the data within the home.</param>
+    private async Task BackUpAndVerifyAsync(IReadOnlyList<(string Component, string Kind)> components, string dataPath)
     {
         foreach (var (component, _) in components)
         {
-            var acked = $"{Nodes[0].DataDir}/homes/{component}/0{place}/acked";
-            await Until.Holds($"{component} writes", () => Task.FromResult(File.Exists(acked) && new FileInfo(acked).Length > 50), Patience);
+            var acked = $"{Nodes[0].DataDir}/homes/{component}/0{dataPath}/acked";
+            await Until.Holds($"{component} writes", () => Task.FromResult(File.Exists(acked) && new FileInfo(acked).Length > 50), Timeout);
         }
 
         (await Nodes[0].Cli("backup", "setup", Nodes[0].PathOf("backups"))).Ok();
@@ -101,11 +101,11 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
         {
             var copy = Nodes[0].PathOf($"back-{component}");
             (await Nodes[0].Cli("backup", "restore", $"{component}/0", "--to", copy, "--yes")).Ok();
-            using var opening = Process.Start(new ProcessStartInfo(Python, [Program, "check", kind, copy + place]) { RedirectStandardOutput = true })!;
-            var said = await opening.StandardOutput.ReadToEndAsync();
-            await opening.WaitForExitAsync();
-            Output.WriteLine($"{component}: {said}");
-            Assert.True(opening.ExitCode == 0, $"{component}: {said}");
+            using var check = Process.Start(new ProcessStartInfo(Python, [Script, "check", kind, copy + dataPath]) { RedirectStandardOutput = true })!;
+            var output = await check.StandardOutput.ReadToEndAsync();
+            await check.WaitForExitAsync();
+            Output.WriteLine($"{component}: {output}");
+            Assert.True(check.ExitCode == 0, $"{component}: {output}");
         }
     }
 }

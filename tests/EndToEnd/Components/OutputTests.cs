@@ -8,16 +8,16 @@ namespace EndToEnd.Components;
 /// <summary>V3, V5: the output of instances, as 'pryvd logs' shows it.</summary>
 public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     [Fact]
     [Trait("requirement", "V5")]
-    public async Task V5_output_comes_as_it_was_written_and_one_that_has_not_run_says_so()
+    public async Task V5_output_is_shown_as_written_and_an_instance_that_has_not_run_is_reported()
     {
         await Nodes.FormOneAsync();
         var node = Nodes[0];
         await ApplyAsync("wide", "count: 2", "printf 'a\\\\tb\\\\n'; head -c 150000 /dev/zero | tr '\\\\0' x; echo; echo ${ZIP}; exec sleep 100000", "environment: { ZIP: 01234 }");
-        await Until.Holds("all is written", async () => (await node.Cli("logs", "wide/1")).Out.Contains("01234", StringComparison.Ordinal), Patience);
+        await Until.Holds("all is written", async () => (await node.Cli("logs", "wide/1")).Out.Contains("01234", StringComparison.Ordinal), Timeout);
 
         var lines = (await node.Cli("logs", "wide/1")).Ok().Out.TrimEnd('\n').Split('\n');
         Assert.Equal("a\tb", lines[0]);
@@ -26,8 +26,8 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
 
         // Lines are sorted by time, so the order of the two instances is arbitrary.
         string[] last = ["wide/0  01234", "wide/1  01234"];
-        await Until.Holds("all instances have written", async () => last.SequenceEqual((await node.Cli("logs", "wide", "-n", "1")).Out.TrimEnd('\n').Split('\n').Order(StringComparer.Ordinal)), Patience);
-        var head = await PryvdProgram.RunAsync(["logs", "wide", "-f", "--socket", node.Socket], entrance: ["/bin/sh", "-c", "\"$0\" \"$@\" | head -n 1"]);
+        await Until.Holds("all instances have written", async () => last.SequenceEqual((await node.Cli("logs", "wide", "-n", "1")).Out.TrimEnd('\n').Split('\n').Order(StringComparer.Ordinal)), Timeout);
+        var head = await PryvdProgram.RunAsync(["logs", "wide", "-f", "--socket", node.Socket], commandPrefix: ["/bin/sh", "-c", "\"$0\" \"$@\" | head -n 1"]);
         Assert.Matches("^wide/[01]  a\tb\n$", head.Ok().Out);
         Assert.Matches(@"^20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z  01234\n$", (await node.Cli("logs", "wide/0", "-n", "1", "-t")).Ok().Out);
 
@@ -35,9 +35,9 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Contains("nowhere/0 has not run yet", (await node.Cli("logs", "nowhere/0")).Ok().Out, StringComparison.Ordinal);
         using (var waiting = new CliLines(node, "logs", "nowhere/0", "-f"))
         {
-            await Until.Holds("a follower of the logs is told why there is no output", () => Task.FromResult(waiting.Lines.Any(line => line.Contains("nowhere/0 is not running", StringComparison.Ordinal))), Patience);
+            await Until.Holds("a follower of the logs is told why there is no output", () => Task.FromResult(waiting.Lines.Any(line => line.Contains("nowhere/0 is not running", StringComparison.Ordinal))), Timeout);
             await ApplyAsync("nowhere", "", "echo here; exec sleep 100000", "");
-            await Until.Holds("its output follows once it runs", () => Task.FromResult(waiting.Lines.Contains("here")), Patience);
+            await Until.Holds("its output follows once it runs", () => Task.FromResult(waiting.Lines.Contains("here")), Timeout);
         }
 
         (await node.Cli("logs", "nowhere/1")).Refused(4, "no instance nowhere/1");
@@ -46,26 +46,26 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
 
     [Fact]
     [Trait("requirement", "V5")]
-    public async Task V5_who_follows_an_instance_follows_it_to_its_next_node_and_back()
+    public async Task V5_following_the_logs_of_an_instance_continues_on_its_next_node_and_back()
     {
         await Nodes.FormThreeAsync();
         await ApplyAsync("roamer", "home: anywhere", "while :; do echo on ${PRYVD_NODE}; sleep 0.1; done", "");
         var first = await NodeOfAsync("roamer/0", "");
-        using var beside = new CliLines(Nodes.Nodes.Single(node => node.Name == first), "logs", "roamer/0", "-f", "-n", "1");
-        using var afar = new CliLines(Nodes.Nodes.First(node => node.Name != first), "logs", "roamer", "-f", "-n", "1");
+        using var local = new CliLines(Nodes.Nodes.Single(node => node.Name == first), "logs", "roamer/0", "-f", "-n", "1");
+        using var remote = new CliLines(Nodes.Nodes.First(node => node.Name != first), "logs", "roamer", "-f", "-n", "1");
         await ShowAsync(first);
 
         // R17: 'pryvd exec' works from another node, with a real terminal at both ends.
         var visit = await PryvdProgram.RunAsync(
             ["--socket", Nodes.Nodes.First(node => node.Name != first).Socket, "exec", "roamer"],
-            entrance: ["/bin/sh", "-c", "printf 'test -t 0 && test -t 2 && echo on=$PRYVD_NODE; exit 7\\n' | script -qec \"$0 $*\" /dev/null"]);
+            commandPrefix: ["/bin/sh", "-c", "printf 'test -t 0 && test -t 2 && echo on=$PRYVD_NODE; exit 7\\n' | script -qec \"$0 $*\" /dev/null"]);
         Assert.Equal(7, visit.ExitCode);
         Assert.Contains($"on={first}", visit.Out, StringComparison.Ordinal);
 
         (await Nodes[0].Cli("node", "drain", first)).Ok();
         var second = await NodeOfAsync("roamer/0", first);
         await ShowAsync(second);
-        Assert.Contains(beside.Lines, line => line.Contains($"roamer/0 is on node {second} now", StringComparison.Ordinal));
+        Assert.Contains(local.Lines, line => line.Contains($"roamer/0 is on node {second} now", StringComparison.Ordinal));
 
         (await Nodes[0].Cli("node", "restore", first)).Ok();
         foreach (var other in Nodes.Nodes.Where(node => node.Name != first))
@@ -73,28 +73,28 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
             (await Nodes[0].Cli("node", "drain", other.Name)).Ok();
         }
 
-        var before = beside.Lines.Count(line => line == $"on {first}");
-        await Until.Holds("it is back", async () => await NodeOfAsync("roamer/0", "") == first, Patience);
-        await Until.Holds("its new lines there are shown", () => Task.FromResult(beside.Lines.Count(line => line == $"on {first}") > before + 10), Patience);
+        var before = local.Lines.Count(line => line == $"on {first}");
+        await Until.Holds("it is back", async () => await NodeOfAsync("roamer/0", "") == first, Timeout);
+        await Until.Holds("its new lines there are shown", () => Task.FromResult(local.Lines.Count(line => line == $"on {first}") > before + 10), Timeout);
 
         Task ShowAsync(string name) => Until.Holds(
             $"both show lines of {name}",
-            () => Task.FromResult(beside.Lines.Contains($"on {name}") && afar.Lines.Contains($"roamer/0  on {name}")),
-            Patience);
+            () => Task.FromResult(local.Lines.Contains($"on {name}") && remote.Lines.Contains($"roamer/0  on {name}")),
+            Timeout);
     }
 
     /// <summary>Invariant 10, for the daemon's own log.</summary>
     [Fact]
     [Trait("requirement", "V4")]
-    public async Task V4_a_node_whose_log_nobody_reads_answers_and_says_later_what_is_missing()
+    public async Task V4_a_node_whose_log_is_not_read_keeps_answering_and_later_reports_the_dropped_entries()
     {
         int[] calls = [3_000, 14_000];
         const int hangUp = 1;
         var folder = Directory.CreateTempSubdirectory("pryvd-pipe-");
         var pipe = Path.Combine(folder.FullName, "log");
-        using var systemd = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = (int)Patience.TotalMilliseconds };
+        using var systemd = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = (int)Timeout.TotalMilliseconds };
         systemd.Bind(new UnixDomainSocketEndPoint(pipe + ".notify"));
-        var node = Nodes.Add(habitat: new Habitat { Entrance = ["/bin/sh", "-c", "export NOTIFY_SOCKET=\"$0.notify\"; mkfifo \"$0\" && exec 3<>\"$0\" && exec \"$@\" >&3 3>&-", pipe] });
+        var node = Nodes.Add(habitat: new Habitat { CommandPrefix = ["/bin/sh", "-c", "export NOTIFY_SOCKET=\"$0.notify\"; mkfifo \"$0\" && exec 3<>\"$0\" && exec \"$@\" >&3 3>&-", pipe] });
         await node.StartAsync();
         await Nodes.InitAsync();
 
@@ -105,31 +105,31 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
         {
             await Parallel.ForEachAsync(Enumerable.Range(0, count), new ParallelOptions { MaxDegreeOfParallelism = 32 }, async (_, stop) =>
                 await Assert.ThrowsAsync<Grpc.Core.RpcException>(async () => await node.Components.ApplyComponentsAsync(
-                    new Pryv.V1.ApplyComponentsRequest { Files = { file } }, deadline: DateTime.UtcNow + Patience, cancellationToken: stop)));
+                    new Pryv.V1.ApplyComponentsRequest { Files = { file } }, deadline: DateTime.UtcNow + Timeout, cancellationToken: stop)));
             (await node.Cli("var", "set", $"answered={count}", "--timeout", "5s")).Ok();
         }
 
         // Reload the configuration while the log is blocked. There is no room for the log entry about the reload.
         Signals.Send(node.ProcessId, hangUp);
-        Said(systemd, "RELOADING=1");
-        Said(systemd, "READY=1");
+        WaitForNotification(systemd, "RELOADING=1");
+        WaitForNotification(systemd, "READY=1");
 
         using var log = new StreamReader(new FileStream(pipe, FileMode.Open, FileAccess.Read));
-        var seen = 0;
-        while (await log.ReadLineAsync().WaitAsync(Patience) is { } line && !line.Contains("entries of the log are missing here", StringComparison.Ordinal))
+        var logged = 0;
+        while (await log.ReadLineAsync().WaitAsync(Timeout) is { } line && !line.Contains("entries of the log are missing here", StringComparison.Ordinal))
         {
-            seen += line.Contains("ApplyComponents", StringComparison.Ordinal) ? 1 : 0;
+            logged += line.Contains("ApplyComponents", StringComparison.Ordinal) ? 1 : 0;
         }
 
-        Assert.Equal(calls.Sum(), seen);
+        Assert.Equal(calls.Sum(), logged);
         folder.Delete(recursive: true);
     }
 
     /// <summary>Waits until the daemon sends systemd a notification with this prefix.</summary>
-    private static void Said(Socket systemd, string word)
+    private static void WaitForNotification(Socket systemd, string prefix)
     {
         var buffer = new byte[4096];
-        while (!Encoding.UTF8.GetString(buffer, 0, systemd.Receive(buffer)).StartsWith(word, StringComparison.Ordinal))
+        while (!Encoding.UTF8.GetString(buffer, 0, systemd.Receive(buffer)).StartsWith(prefix, StringComparison.Ordinal))
         {
         }
     }
@@ -142,9 +142,9 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>Waits until the instance is healthy on a node other than the given one, and returns that node's name.</summary>
-    private Task<string> NodeOfAsync(string instance, string former) => Until.Found($"{instance} is healthy elsewhere than on '{former}'", async () =>
+    private Task<string> NodeOfAsync(string instance, string previous) => Until.Found($"{instance} is healthy elsewhere than on '{previous}'", async () =>
     {
         var reply = await Nodes[0].Components.GetComponentAsync(new Pryv.V1.GetComponentRequest { Name = instance.Split('/')[0], Mode = new Pryv.V1.ReadMode { Stale = true } });
-        return reply.Component.Instances.FirstOrDefault(item => item.Id == instance && item.State == "healthy" && item.Node != former)?.Node;
-    }, Patience);
+        return reply.Component.Instances.FirstOrDefault(item => item.Id == instance && item.State == "healthy" && item.Node != previous)?.Node;
+    }, Timeout);
 }

@@ -8,7 +8,7 @@ namespace EndToEnd.Components;
 [Trait("Category", "Net")]
 public sealed class PartitionedNodeTests(ITestOutputHelper output) : BeatingTest(output)
 {
-    private static readonly TimeSpan Dead = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DeadTimeout = TimeSpan.FromSeconds(2);
 
     public enum Side
     {
@@ -23,7 +23,7 @@ public sealed class PartitionedNodeTests(ITestOutputHelper output) : BeatingTest
 
     [LabFact("ip", "nft")]
     [Trait("requirement", "H4")]
-    public Task H4_the_leader_is_cut_off_and_what_it_held_on_leases_ends_there_before_it_starts_elsewhere() => CutAsync(Side.Both, isLeader: true);
+    public Task H4_leased_instances_of_a_partitioned_leader_stop_before_they_start_elsewhere() => CutAsync(Side.Both, isLeader: true);
 
     [LabTheory("ip", "nft")]
     [Trait("Length", "Long")]
@@ -37,7 +37,7 @@ public sealed class PartitionedNodeTests(ITestOutputHelper output) : BeatingTest
 
     private async Task CutAsync(Side side, bool isLeader)
     {
-        var network = await FormNetworkAsync(3, Dead);
+        var network = await FormNetworkAsync(3, DeadTimeout);
         var leader = await Nodes.LeaderAsync();
         var victim = isLeader ? leader : Nodes.Nodes.First(node => node != leader);
         var other = Nodes.Others(victim)[0];
@@ -45,8 +45,8 @@ public sealed class PartitionedNodeTests(ITestOutputHelper output) : BeatingTest
 
         var cutAt = Beats.Now;
         Cut(network, Nodes.Nodes.ToList().IndexOf(victim), side);
-        var next = await ElsewhereAsync(leased.Instance, victim);
-        await ElsewhereAsync(loose.Instance, victim);
+        var next = await WaitUntilElsewhereAsync(leased.Instance, victim);
+        await WaitUntilElsewhereAsync(loose.Instance, victim);
         var ended = Beats.Lives(leased.Instance).Single(life => life.Pid == leased.Pid);
         Measured("cut to the end of the leased instance on the cut node", TimeSpan.FromMicroseconds((ended.Last - cutAt) / 1000.0));
         Measured("from there to its start elsewhere", TimeSpan.FromMicroseconds((next.First - ended.Last) / 1000.0));
@@ -55,14 +55,14 @@ public sealed class PartitionedNodeTests(ITestOutputHelper output) : BeatingTest
 
         Assert.Equal(waiter.Pid, On(victim, Waiter).Pid);
         Assert.Single(Beats.Lives(waiter.Instance));
-        Assert.Contains("home policy is to wait", await NextAsync(other, waiter.Instance), StringComparison.Ordinal);
+        Assert.Contains("home policy is to wait", await ExplainNextAsync(other, waiter.Instance), StringComparison.Ordinal);
         Assert.Equal(loose.Pid, On(victim, Loose).Pid);
         Assert.DoesNotContain(victim.Name, await RoutesAsync(other, Waiter));
         Assert.DoesNotContain(victim.Name, await RoutesAsync(other, Loose));
 
         network.Heal();
         Measured("healed to all ready", await Nodes.VotersAsync(3));
-        await WholeAsync();
+        await WaitForAllAliveAsync();
         Beats.RequireNeverTwo(Leased);
         Beats.RequireNeverTwo(Waiter);
         Assert.Single(Beats.Lives(waiter.Instance));

@@ -64,7 +64,7 @@ public sealed class PartsTests(ITestOutputHelper output) : ClusterTest(output)
         printf 'Content-Type: text/plain\r\n\r\nok'
         """;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [ContainerFact]
     [Trait("requirement", "R1")]
@@ -72,20 +72,20 @@ public sealed class PartsTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task S1_a_web_server_its_database_cache_and_worker_move_as_one_while_a_client_writes()
     {
         var podman = Own(ContainerEngine.New());
-        ProgramImage.Make(podman, "localhost/programs:1");
+        ProgramImage.Build(podman, "localhost/programs:1");
         var engine = new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = podman.Socket } };
         await Nodes.FormAsync(engine, engine, engine);
         foreach (var name in (string[])["one", "two"])
         {
-            await BringAsync(name);
+            await ImportAndApplyAsync(name);
         }
 
-        var (source, address) = await WhereAsync("one");
+        var (source, address) = await LocateAsync("one");
         // All nodes share this machine and one engine, so the two projects always run side by side.
         using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(3) };
-        await WriteAsync(http, (await WhereAsync("two")).Address, 1);
+        await WriteAsync(http, (await LocateAsync("two")).Address, 1);
         using var stop = new CancellationTokenSource();
-        var (written, longest) = (new List<int>(), TimeSpan.Zero);
+        var (written, longestGap) = (new List<int>(), TimeSpan.Zero);
         var writing = Task.Run(async () =>
         {
             for (var (number, last) = (0, Stopwatch.GetTimestamp()); !stop.IsCancellationRequested; number++)
@@ -93,33 +93,33 @@ public sealed class PartsTests(ITestOutputHelper output) : ClusterTest(output)
                 if (await TryWriteAsync(http, address, number))
                 {
                     written.Add(number);
-                    longest = Stopwatch.GetElapsedTime(last) > longest ? Stopwatch.GetElapsedTime(last) : longest;
+                    longestGap = Stopwatch.GetElapsedTime(last) > longestGap ? Stopwatch.GetElapsedTime(last) : longestGap;
                     last = Stopwatch.GetTimestamp();
                 }
                 else
                 {
-                    address = (await WhereAsync("one")).Address;
+                    address = (await LocateAsync("one")).Address;
                 }
             }
         });
         var target = Nodes.Nodes.First(node => node.Name != source).Name;
         (await Nodes[0].Cli("component", "move", "one/0", "--to", target, "--timeout", "40s")).Ok();
         var atMove = written.Count;
-        await Until.Holds("writes go on after the move", () => Task.FromResult(written.Count > atMove + 5), Patience);
+        await Until.Holds("writes go on after the move", () => Task.FromResult(written.Count > atMove + 5), Timeout);
         await stop.CancelAsync();
         await writing;
 
-        Assert.Equal(target, (await WhereAsync("one")).Node);
+        Assert.Equal(target, (await LocateAsync("one")).Node);
         var home = Path.Combine(Nodes.Nodes.Single(node => node.Name == target).DataDir, "homes/one/0");
-        await Until.Holds("the worker has done all", async () => written.Select(number => $"{number}").All((await File.ReadAllLinesAsync(Path.Combine(home, "files/list"))).Contains), Patience);
-        var kept = Query(podman, "one", "select number from notes");
-        Assert.All(written, number => Assert.Contains($"{number}", kept));
+        await Until.Holds("the worker has done all", async () => written.Select(number => $"{number}").All((await File.ReadAllLinesAsync(Path.Combine(home, "files/list"))).Contains), Timeout);
+        var stored = Query(podman, "one", "select number from notes");
+        Assert.All(written, number => Assert.Contains($"{number}", stored));
         Assert.Equal(["1"], Query(podman, "two", "select number from notes"));
-        Measured($"{written.Count} writes, and none for at most", longest);
+        Measured($"{written.Count} writes, and none for at most", longestGap);
     }
 
     /// <summary>Imports and applies the compose project from its folder, as a user would.</summary>
-    private async Task BringAsync(string name)
+    private async Task ImportAndApplyAsync(string name)
     {
         var folder = Directory.CreateDirectory(Nodes[0].PathOf(name)).FullName;
         await File.WriteAllTextAsync($"{folder}/compose.yaml", Project);
@@ -128,7 +128,7 @@ public sealed class PartsTests(ITestOutputHelper output) : ClusterTest(output)
 
         // An import note would start with its position in the file. There must be none, because the whole project is supported as
         // written.
-        var imported = (await PryvdProgram.RunAsync(["component", "import", "compose.yaml"], entrance: ["env", "-C", folder])).Ok();
+        var imported = (await PryvdProgram.RunAsync(["component", "import", "compose.yaml"], commandPrefix: ["env", "-C", folder])).Ok();
         Assert.DoesNotContain("compose.yaml:", imported.Error, StringComparison.Ordinal);
         await File.WriteAllTextAsync($"{folder}/{name}.yaml", imported.Out);
         (await Nodes[0].Cli("component", "apply", $"{folder}/{name}.yaml", "--yes", "--timeout", "40s")).Ok();
@@ -140,18 +140,18 @@ public sealed class PartsTests(ITestOutputHelper output) : ClusterTest(output)
         return podman.Run("exec", container, "psql", "-h", "localhost", "-U", "core", "-Atc", query, "postgres").Split('\n');
     }
 
-    private async Task<(string Node, string Address)> WhereAsync(string component)
+    private async Task<(string Node, string Address)> LocateAsync(string component)
     {
         JsonElement instance = default;
         await Until.Holds($"{component}/0 is healthy", async () =>
         {
             instance = (await Nodes[0].CliJson("component", "show", component)).Ok().Json.GetProperty("component").GetProperty("instances")[0];
             return instance.GetProperty("state").GetString() == "healthy";
-        }, Patience);
+        }, Timeout);
         return (instance.GetProperty("node").GetString()!, $"http://{instance.GetProperty("address").GetString()}:{instance.GetProperty("ports").GetProperty("web").GetInt32()}");
     }
 
-    private static async Task WriteAsync(HttpClient http, string address, int number) => await Until.Holds("a write is taken", () => TryWriteAsync(http, address, number), Patience);
+    private static async Task WriteAsync(HttpClient http, string address, int number) => await Until.Holds("a write is taken", () => TryWriteAsync(http, address, number), Timeout);
 
     private static async Task<bool> TryWriteAsync(HttpClient http, string address, int number)
     {
@@ -159,7 +159,7 @@ public sealed class PartsTests(ITestOutputHelper output) : ClusterTest(output)
         {
             return await http.GetStringAsync($"{address}/cgi-bin/add?{number}") == "ok";
         }
-        catch (Exception away) when (away is HttpRequestException or TaskCanceledException)
+        catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
         {
             return false;
         }

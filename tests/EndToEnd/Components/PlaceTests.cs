@@ -30,13 +30,13 @@ public sealed class PlaceTests(ITestOutputHelper output) : ClusterTest(output)
           delete: [/bin/sh, -c, 'rm -f "user-$PRYVD_USER"']
         """;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
-    private readonly string _word = $"w{Guid.NewGuid():N}";
+    private readonly string _marker = $"w{Guid.NewGuid():N}";
 
     private IEnumerable<Node> Geneva => Nodes.Nodes.Take(InGeneva);
 
-    private Node Asked => Nodes[InGeneva];
+    private Node ApiNode => Nodes[InGeneva];
 
     [LabFact("rsync", "restic")]
     [Trait("requirement", "S9")]
@@ -44,69 +44,69 @@ public sealed class PlaceTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task S9_S10_what_a_user_writes_stays_in_its_datacenter_and_is_gone_when_the_user_is_erased()
     {
         await Nodes.FormAsync([.. Enumerable.Range(0, InGeneva + 2).Select(number => new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_DATACENTER"] = number < InGeneva ? "geneva" : "zurich" } })]);
-        (await Asked.Cli("var", "set", "pryvd.dead_timeout_ms=2000", "pryvd.standby.after=2s", "pryvd.hold_ms=5000")).Ok();
-        await File.WriteAllTextAsync(Asked.PathOf("diary.yaml"), Diary);
-        (await Asked.Cli("component", "apply", Asked.PathOf("diary.yaml"), "--yes", "--timeout", "40s")).Ok();
-        (await Asked.Cli("user", "add", "--in", "geneva", "ana")).Ok();
-        await File.WriteAllTextAsync(Path.Combine(await FolderAsync(), "user-ana"), $"{_word}\n");
+        (await ApiNode.Cli("var", "set", "pryvd.dead_timeout_ms=2000", "pryvd.standby.after=2s", "pryvd.hold_ms=5000")).Ok();
+        await File.WriteAllTextAsync(ApiNode.PathOf("diary.yaml"), Diary);
+        (await ApiNode.Cli("component", "apply", ApiNode.PathOf("diary.yaml"), "--yes", "--timeout", "40s")).Ok();
+        (await ApiNode.Cli("user", "add", "--in", "geneva", "ana")).Ok();
+        await File.WriteAllTextAsync(Path.Combine(await FolderAsync(), "user-ana"), $"{_marker}\n");
 
-        await IsReadAsync();
-        await MovesAsync();
-        await IsSavedAsync();
-        await FailsOverAsync();
+        await ReadUserDataAsync();
+        await MoveAsync();
+        await BackUpAsync();
+        await FailOverAsync();
         RequireNothingElsewhere();
-        await IsErasedAsync();
+        await EraseAsync();
     }
 
     /// <summary>V4: both nodes log the caller that read the data.</summary>
-    private async Task IsReadAsync()
+    private async Task ReadUserDataAsync()
     {
         var (instance, home) = await HomeAsync();
         await File.WriteAllTextAsync(Path.Combine(await FolderAsync(), "say"), "");
-        await Until.Holds("the output has the word", async () => (await Asked.Cli("logs", instance)).Out.Contains(_word, StringComparison.Ordinal), Patience);
-        Assert.Contains(_word, (await PryvdProgram.RunAsync(["--socket", Asked.Socket, "exec", instance, "cat", "user-ana"])).Ok().Out, StringComparison.Ordinal);
+        await Until.Holds("the output has the word", async () => (await ApiNode.Cli("logs", instance)).Out.Contains(_marker, StringComparison.Ordinal), Timeout);
+        Assert.Contains(_marker, (await PryvdProgram.RunAsync(["--socket", ApiNode.Socket, "exec", instance, "cat", "user-ana"])).Ok().Out, StringComparison.Ordinal);
         var export = Nodes[0].PathOf("ana.export");
         (await Nodes[0].Cli("user", "export", "ana", "--to", export)).Ok();
-        Assert.Contains(_word, await File.ReadAllTextAsync(export), StringComparison.Ordinal);
-        Assert.True(Asked.Log.Holds($"cat user-ana begins in {instance} on {home.Name} for uid 0"), "nothing of it in the log of the node that was asked");
-        Assert.Contains(home.Log.Read(), line => line.Contains($"cat user-ana begins in {instance} for uid 0", StringComparison.Ordinal) && line.EndsWith($"on {Asked.Name}", StringComparison.Ordinal));
+        Assert.Contains(_marker, await File.ReadAllTextAsync(export), StringComparison.Ordinal);
+        Assert.True(ApiNode.Log.Contains($"cat user-ana begins in {instance} on {home.Name} for uid 0"), "nothing of it in the log of the node that was asked");
+        Assert.Contains(home.Log.Read(), line => line.Contains($"cat user-ana begins in {instance} for uid 0", StringComparison.Ordinal) && line.EndsWith($"on {ApiNode.Name}", StringComparison.Ordinal));
     }
 
-    private async Task MovesAsync()
+    private async Task MoveAsync()
     {
         var (first, _) = await HomeAsync();
-        (await Asked.Cli("user", "move", "ana")).Ok();
+        (await ApiNode.Cli("user", "move", "ana")).Ok();
         var (instance, home) = await HomeAsync();
         Assert.NotEqual(first, instance);
-        await StandbyAsync(instance);
-        (await Asked.Cli("component", "move", instance, "--timeout", "40s")).Ok();
+        await WaitForFreshStandbyAsync(instance);
+        (await ApiNode.Cli("component", "move", instance, "--timeout", "40s")).Ok();
         (_, home) = await HomeAsync();
-        (await Asked.Cli("node", "drain", home.Name, "--timeout", "40s")).Ok();
-        (await Asked.Cli("node", "restore", home.Name)).Ok();
+        (await ApiNode.Cli("node", "drain", home.Name, "--timeout", "40s")).Ok();
+        (await ApiNode.Cli("node", "restore", home.Name)).Ok();
         await HomeAsync();
     }
 
     /// <summary>The backup repository is in geneva, so instances in zurich cannot be backed up to it.</summary>
-    private async Task IsSavedAsync()
+    private async Task BackUpAsync()
     {
         (await Nodes[0].Cli("backup", "setup", $"{Nodes[0].Name}:{Nodes[0].PathOf("backups")}")).Ok();
         var (instance, _) = await HomeAsync();
-        (await Asked.Cli("backup", "create", instance, "--timeout", "40s")).Ok();
-        (await Asked.Cli("backup", "create", "--user", "ana", "--timeout", "40s")).Ok();
+        (await ApiNode.Cli("backup", "create", instance, "--timeout", "40s")).Ok();
+        (await ApiNode.Cli("backup", "create", "--user", "ana", "--timeout", "40s")).Ok();
         var other = (await InstancesAsync()).First(item => item.GetProperty("datacenter").GetString() == "zurich").GetProperty("id").GetString()!;
-        (await Asked.Cli("backup", "create", other)).Refused(1, "stays_in");
+        (await ApiNode.Cli("backup", "create", other)).Refused(1, "stays_in");
     }
 
-    private async Task FailsOverAsync()
+    private async Task FailOverAsync()
     {
         var (instance, home) = await HomeAsync();
-        await StandbyAsync(instance);
+        await WaitForFreshStandbyAsync(instance);
         NodeProcesses.KillAll(home);
         await Until.Holds($"{instance} runs elsewhere", async () => (await InstancesAsync()).Single(item => item.GetProperty("id").GetString() == instance) is var now
-            && now.GetProperty("node").GetString() != home.Name && now.GetProperty("state").GetString() == "healthy", Patience);
-        Assert.Contains(_word, await File.ReadAllTextAsync(Path.Combine(await FolderAsync(), "user-ana")), StringComparison.Ordinal);
+            && now.GetProperty("node").GetString() != home.Name && now.GetProperty("state").GetString() == "healthy", Timeout);
+        Assert.Contains(_marker, await File.ReadAllTextAsync(Path.Combine(await FolderAsync(), "user-ana")), StringComparison.Ordinal);
         await home.StartAsync();
-        await Until.Holds("the former home is put aside", () => Task.FromResult(!Directory.Exists(Path.Combine(home.DataDir, "homes", instance))), Patience);
+        await Until.Holds("the former home is put aside", () => Task.FromResult(!Directory.Exists(Path.Combine(home.DataDir, "homes", instance))), Timeout);
     }
 
     private void RequireNothingElsewhere()
@@ -122,11 +122,11 @@ public sealed class PlaceTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>Every file that still contains the marker must be covered by the erase report.</summary>
-    private async Task IsErasedAsync()
+    private async Task EraseAsync()
     {
         var (instance, _) = await HomeAsync();
-        await StandbyAsync(instance);
-        var report = (await Asked.Cli("user", "erase", "ana", "--yes", "-o", "json")).Ok().Json;
+        await WaitForFreshStandbyAsync(instance);
+        var report = (await ApiNode.Cli("user", "erase", "ana", "--yes", "-o", "json")).Ok().Json;
         Output.WriteLine($"{report}");
         var remains = report.GetProperty("remains").EnumerateArray().Select(item => item.GetProperty("what").GetString()!).ToList();
         Assert.Contains(report.GetProperty("deleted").EnumerateArray(), item => item.GetProperty("what").GetString()!.Contains($"the standby of {instance}", StringComparison.Ordinal));
@@ -140,23 +140,23 @@ public sealed class PlaceTests(ITestOutputHelper output) : ClusterTest(output)
     /// <summary>Returns ana's instance and node, and asserts that they are in geneva.</summary>
     private async Task<(string Instance, Node Node)> HomeAsync()
     {
-        var user = Assert.Single((await Asked.CliJson("user", "list")).Ok().Json.GetProperty("users").EnumerateArray());
+        var user = Assert.Single((await ApiNode.CliJson("user", "list")).Ok().Json.GetProperty("users").EnumerateArray());
         var instance = user.GetProperty("instance").GetString()!;
-        var held = (await InstancesAsync()).Single(item => item.GetProperty("id").GetString() == instance);
-        Assert.Equal(("geneva", "geneva"), (user.GetProperty("datacenter").GetString(), held.GetProperty("datacenter").GetString()));
-        return (instance, Geneva.Single(node => node.Name == held.GetProperty("node").GetString()));
+        var shown = (await InstancesAsync()).Single(item => item.GetProperty("id").GetString() == instance);
+        Assert.Equal(("geneva", "geneva"), (user.GetProperty("datacenter").GetString(), shown.GetProperty("datacenter").GetString()));
+        return (instance, Geneva.Single(node => node.Name == shown.GetProperty("node").GetString()));
     }
 
     private async Task<string> FolderAsync() => await HomeAsync() is var (instance, node) ? Path.Combine(node.DataDir, "homes", instance) : "";
 
-    private async Task<IReadOnlyList<JsonElement>> InstancesAsync() => [.. (await Asked.CliJson("component", "show", "diary")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray()];
+    private async Task<IReadOnlyList<JsonElement>> InstancesAsync() => [.. (await ApiNode.CliJson("component", "show", "diary")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray()];
 
-    private Task StandbyAsync(string instance)
+    private Task WaitForFreshStandbyAsync(string instance)
     {
         var since = DateTimeOffset.UtcNow;
         return Until.Holds($"{instance} has a standby of now", async () => (await InstancesAsync()).Single(item => item.GetProperty("id").GetString() == instance).GetProperty("standby") is { ValueKind: JsonValueKind.Object } standby
-            && standby.GetProperty("moment").GetString() is { } moment && DateTimeOffset.Parse(moment, System.Globalization.CultureInfo.InvariantCulture) > since, Patience);
+            && standby.GetProperty("moment").GetString() is { } snapshotTime && DateTimeOffset.Parse(snapshotTime, System.Globalization.CultureInfo.InvariantCulture) > since, Timeout);
     }
 
-    private IEnumerable<string> FilesWith(Node node) => Shell.TryRun("grep", "-rlsF", "-D", "skip", "--", _word, node.DataDir).Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    private IEnumerable<string> FilesWith(Node node) => Shell.TryRun("grep", "-rlsF", "-D", "skip", "--", _marker, node.DataDir).Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 }

@@ -26,7 +26,7 @@ internal static class ProgramImage
         for program in $programs; do ln -sf "$program" bin/ ; done
         """;
 
-    public static void Make(ContainerEngine podman, string name)
+    public static void Build(ContainerEngine podman, string name)
     {
         var folder = Directory.CreateTempSubdirectory("pryvd-image-").FullName;
         try

@@ -18,11 +18,11 @@ public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(
         await ApplyAsync(folder, "second", "gitea", "grafana");
         await ApplyAsync(folder, "second", "grafana");
         await ApplyAsync(folder, "second", "forgejo", "grafana");
-        Assert.Equal("first second", Seen("shop/0/gitea-data"));
-        Assert.Equal("second", Seen("shop/0/forgejo-data"));
+        Assert.Equal("first second", RecordedValues("shop/0/gitea-data"));
+        Assert.Equal("second", RecordedValues("shop/0/forgejo-data"));
 
         (await Nodes[0].Cli("component", "rollback", "shop", "--to", "1", "--yes", "--timeout", "60s")).Ok();
-        await Until.Holds("the first version has its password again", () => Task.FromResult(Seen("shop/0/gitea-data") == "first second first" && Seen("shop/0/grafana-data").EndsWith("second first", StringComparison.Ordinal)));
+        await Until.Holds("the first version has its password again", () => Task.FromResult(RecordedValues("shop/0/gitea-data") == "first second first" && RecordedValues("shop/0/grafana-data").EndsWith("second first", StringComparison.Ordinal)));
         Assert.Contains("localhost/tiny:1", podman.Run("ps", "--format", "{{.Image}}"), StringComparison.Ordinal);
     }
 
@@ -43,7 +43,7 @@ public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(
 
         (await Nodes[0].Cli("component", "take-over", $"{folder}/compose.yaml", "--yes", "--timeout", "60s")).Ok();
 
-        await Until.Holds("the program has the variables of the project", () => Task.FromResult(Seen("wiki/0/files") == "realhello realhello"));
+        await Until.Holds("the program has the variables of the project", () => Task.FromResult(RecordedValues("wiki/0/files") == "realhello realhello"));
     }
 
     private async Task<ContainerEngine> StartAsync()
@@ -63,5 +63,5 @@ public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(
     }
 
     /// <summary>Returns the values that a service's program wrote at each start.</summary>
-    private string Seen(string home) => string.Join(' ', File.ReadAllLines(Path.Combine(Nodes[0].DataDir, "homes", home, "seen")));
+    private string RecordedValues(string home) => string.Join(' ', File.ReadAllLines(Path.Combine(Nodes[0].DataDir, "homes", home, "seen")));
 }

@@ -10,13 +10,13 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
 {
     private const string Domain = "pryv.example";
     private const UnixFileMode Readable = (UnixFileMode)0b110_100_100;
-    private const UnixFileMode Program = (UnixFileMode)0b111_101_101;
+    private const UnixFileMode Executable = (UnixFileMode)0b111_101_101;
 
     /// <summary>Allows for uploading the archive, and for cores that start one at a time on a busy machine.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
     /// <summary>A busy machine writes only about thirty events per second.</summary>
-    private static readonly TimeSpan LongPatience = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan FillTimeout = TimeSpan.FromMinutes(15);
 
     private static readonly string[] Hosts = ["reg", "access", .. Enumerable.Range(0, 5).Select(core => $"core-{core}")];
 
@@ -31,7 +31,7 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
         await File.WriteAllTextAsync(names, $"127.0.0.1 localhost\n10.77.0.1 {Domain} {string.Join(' ', Hosts.Select(host => $"{host}.{Domain}"))}\n");
         File.SetUnixFileMode(names, Readable);
         string[] inside = ["unshare", "--mount", "sh", "-c", $"mount --bind {names} /etc/hosts && exec \"$0\" \"$@\""];
-        await nodes.FormAsync([.. network.Habitats.Take(machines).Select(place => place with { Entrance = [.. place.Entrance, .. inside] })]);
+        await nodes.FormAsync([.. network.Habitats.Take(machines).Select(habitat => habitat with { CommandPrefix = [.. habitat.CommandPrefix, .. inside] })]);
         File.Delete(names);
     }
 
@@ -39,7 +39,7 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
     public async Task InstallAsync(int cores)
     {
         // Components that run as their own users must be able to reach their folders.
-        File.SetUnixFileMode(Path.GetFullPath(nodes[0].PathOf("..")), Program);
+        File.SetUnixFileMode(Path.GetFullPath(nodes[0].PathOf("..")), Executable);
         Directory.CreateDirectory(Folder);
         Shell.Run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", $"{Certificate}.key", "-out", Certificate, "-subj", $"/CN={Domain}", "-addext", $"subjectAltName=DNS:{Domain},DNS:*.{Domain}");
         await File.WriteAllTextAsync($"{Certificate}.all", await File.ReadAllTextAsync(Certificate) + await File.ReadAllTextAsync($"{Certificate}.key"));
@@ -50,7 +50,7 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
 
         File.Copy(PryvFactAttribute.Archive, Path.Combine(Folder, "core.tar.gz"));
         File.Copy(Shell.Script("rqlited.py"), Path.Combine(Folder, "rqlited"));
-        File.SetUnixFileMode(Path.Combine(Folder, "rqlited"), Program);
+        File.SetUnixFileMode(Path.Combine(Folder, "rqlited"), Executable);
         await ApplyAsync(cores);
     }
 
@@ -64,7 +64,7 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
             await File.WriteAllTextAsync(Path.Combine(Folder, Path.GetFileName(file)), edit?.Invoke(adapted) ?? adapted);
         }
 
-        File.SetUnixFileMode(Path.Combine(Folder, "database.sh"), Program);
+        File.SetUnixFileMode(Path.Combine(Folder, "database.sh"), Executable);
         await RunAsync("component", "apply", Path.Combine(Folder, "pryv.yaml"), ExampleTests.Example("https"), "--yes", "--timeout", "5m");
     }
 
@@ -72,17 +72,17 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
     /// Waits until the service info of every core contains the text. Cores read their configuration at startup and restart one at
     /// a time.
     /// </summary>
-    public Task SaysAsync(int cores, string text) => Until.Holds($"all cores say {text}", () => Task.FromResult(Enumerable.Range(0, cores).All(core =>
-        Shell.TryRun("nsenter", [$"--net={network.Namespace(machines)}", "curl", "-s", "--max-time", "5", "--cacert", Certificate, "--resolve", $"core-{core}.{Domain}:443:10.77.0.1", $"https://core-{core}.{Domain}/service/info"]).Text.Contains(text, StringComparison.Ordinal))), Patience);
+    public Task WaitForServiceInfoAsync(int cores, string text) => Until.Holds($"all cores say {text}", () => Task.FromResult(Enumerable.Range(0, cores).All(core =>
+        Shell.TryRun("nsenter", [$"--net={network.Namespace(machines)}", "curl", "-s", "--max-time", "5", "--cacert", Certificate, "--resolve", $"core-{core}.{Domain}:443:10.77.0.1", $"https://core-{core}.{Domain}/service/info"]).Text.Contains(text, StringComparison.Ordinal))), Timeout);
 
     /// <summary>Runs a CLI command that may take minutes.</summary>
-    public async Task RunAsync(params string[] words)
+    public async Task RunAsync(params string[] arguments)
     {
-        using var process = PryvdProgram.Start([.. words, "--socket", nodes.Running.First().Socket]);
-        using var patience = new CancellationTokenSource(Patience);
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(patience.Token), process.StandardError.ReadToEndAsync(patience.Token));
-        await process.WaitForExitAsync(patience.Token);
-        new CommandResult($"pryvd {string.Join(' ', words)}", process.ExitCode, await output, await error).Ok();
+        using var process = PryvdProgram.Start([.. arguments, "--socket", nodes.Running.First().Socket]);
+        using var timeout = new CancellationTokenSource(Timeout);
+        var (output, error) = (process.StandardOutput.ReadToEndAsync(timeout.Token), process.StandardError.ReadToEndAsync(timeout.Token));
+        await process.WaitForExitAsync(timeout.Token);
+        new CommandResult($"pryvd {string.Join(' ', arguments)}", process.ExitCode, await output, await error).Ok();
     }
 
     /// <summary>Registers a user and returns the user's core.</summary>
@@ -93,8 +93,8 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
 
     public void Fill(string user, int events)
     {
-        using var filling = Process.Start("nsenter", Words("fill", user, EventsOf(user), events.ToString(CultureInfo.InvariantCulture)));
-        Assert.True(filling.WaitForExit(LongPatience) && filling.ExitCode == 0, $"{user} could not write {events} events");
+        using var filling = Process.Start("nsenter", ClientArguments("fill", user, EventsOf(user), events.ToString(CultureInfo.InvariantCulture)));
+        Assert.True(filling.WaitForExit(FillTimeout) && filling.ExitCode == 0, $"{user} could not write {events} events");
     }
 
     /// <summary>Returns an access token for all of the user's data.</summary>
@@ -109,10 +109,10 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
     public async Task DeleteAccountAsync(string user) => Client("delete", user, (await nodes[0].Cli("var", "get", "pryv.admin_key", "--reveal")).Ok().Out.Trim());
 
     /// <summary>Starts a process that writes events for the user until it is killed.</summary>
-    public Process Write(string user) => Process.Start(new ProcessStartInfo("nsenter", Words("write", user, EventsOf(user))) { RedirectStandardOutput = true })!;
+    public Process Write(string user) => Process.Start(new ProcessStartInfo("nsenter", ClientArguments("write", user, EventsOf(user))) { RedirectStandardOutput = true })!;
 
     /// <summary>Returns the longest time without an acknowledged write since the given time.</summary>
-    public TimeSpan Pause(string user, DateTimeOffset since)
+    public TimeSpan LongestGap(string user, DateTimeOffset since)
     {
         var times = File.ReadLines(EventsOf(user)).Select(line => long.Parse(line.Split(' ')[0], CultureInfo.InvariantCulture)).Where(time => time >= since.ToUnixTimeMilliseconds()).ToList();
         return TimeSpan.FromMilliseconds(times.Zip(times.Skip(1), (before, after) => after - before).Max());
@@ -120,11 +120,11 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
 
     private string EventsOf(string user) => Path.Combine(Folder, $"events-{user}");
 
-    private string Client(params string[] words) => Shell.Run(Patience, "nsenter", [.. Words(words)]);
+    private string Client(params string[] arguments) => Shell.Run(Timeout, "nsenter", [.. ClientArguments(arguments)]);
 
-    private IEnumerable<string> Words(params string[] words) =>
+    private IEnumerable<string> ClientArguments(params string[] arguments) =>
     [
         $"--net={network.Namespace(machines)}", "python3", Shell.Script("pryv.py"), Certificate,
-        string.Join(',', nodes.Running.Select(node => node.Listen.Address)), Domain, .. words,
+        string.Join(',', nodes.Running.Select(node => node.Listen.Address)), Domain, .. arguments,
     ];
 }

@@ -14,10 +14,10 @@ namespace EndToEnd.Components;
 public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Machines = 3;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
 
     /// <summary>Maximum time for which a user cannot write during a move, regardless of the number of events.</summary>
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxWriteGap = TimeSpan.FromSeconds(5);
 
     private PryvSite _site = null!;
 
@@ -25,39 +25,39 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task Pryv_io_is_installed_by_one_apply_and_grows_while_its_users_write()
     {
         await FormAsync();
-        var began = Stopwatch.GetTimestamp();
+        var started = Stopwatch.GetTimestamp();
         await _site.InstallAsync(cores: 2);
         var home = _site.Register("annie");
-        Measured($"from a bare cluster to the first registered user, on {home}", Stopwatch.GetElapsedTime(began));
+        Measured($"from a bare cluster to the first registered user, on {home}", Stopwatch.GetElapsedTime(started));
         Output.WriteLine(_site.Register("benno"));
 
         await WhileWritingAsync("a core was added", () => _site.ApplyAsync(cores: 3));
         await WhileWritingAsync("a changed configuration reached all cores", async () =>
         {
             await _site.ApplyAsync(cores: 3, text => text.Replace("serial: \"1\"", "serial: \"2\"", StringComparison.Ordinal));
-            await _site.SaysAsync(cores: 3, "\"serial\":\"2\"");
+            await _site.WaitForServiceInfoAsync(cores: 3, "\"serial\":\"2\"");
         });
     }
 
     [PryvFact]
-    public async Task A_user_with_ten_thousand_events_moves_while_writing_and_who_was_deleted_stays_so_when_a_lost_core_comes_back()
+    public async Task A_user_with_ten_thousand_events_moves_while_writing_and_an_erased_user_stays_erased_when_a_lost_core_is_restored()
     {
         await FormAsync();
         await _site.InstallAsync(cores: 3);
         Output.WriteLine(string.Join(", ", new[] { "annie", "benno", "celia" }.Select(_site.Register)));
         _site.Fill("annie", 10_000);
         _site.Fill("celia", 10);
-        await Until.Holds("the cluster knows where all live", async () => (await HomeOfAsync("annie")).Length > 0 && (await HomeOfAsync("celia")).Length > 0, Patience);
+        await Until.Holds("the cluster knows where all live", async () => (await HomeOfAsync("annie")).Length > 0 && (await HomeOfAsync("celia")).Length > 0, Timeout);
 
         // The first machine must survive, because it runs the stand-in for the platform database.
         var home = await HomeOfAsync("annie");
         var target = (await NodesOfCoresAsync()).First(core => core.Key != home && core.Value != Nodes[0].Name).Key;
-        var pause = await WhileWritingAsync("annie had moved with 10,000 events", async () =>
+        var gap = await WhileWritingAsync("annie had moved with 10,000 events", async () =>
         {
             await _site.RunAsync("user", "move", "annie", "--to", target);
-            await Until.Holds("annie lives in the other core", async () => await HomeOfAsync("annie") == target, Patience);
+            await Until.Holds("annie lives in the other core", async () => await HomeOfAsync("annie") == target, Timeout);
         });
-        Assert.True(pause < LongestPause, $"annie could not write for {pause}");
+        Assert.True(gap < MaxWriteGap, $"annie could not write for {gap}");
 
         await _site.RunAsync("user", "move", "celia", "--to", target);
         var token = _site.Token("celia");
@@ -80,11 +80,11 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
     {
         var node = (await NodesOfCoresAsync())[core];
         var lost = Nodes.Nodes.Single(item => item.Name == node);
-        var began = Stopwatch.GetTimestamp();
+        var started = Stopwatch.GetTimestamp();
         NodeProcesses.KillAll(lost);
         (await Nodes[0].Cli("node", "decommission", lost.Name, "--yes")).Ok();
         await _site.RunAsync("backup", "restore", "--lost", "--yes");
-        Measured($"from the loss of a machine until {core} was back from its backup on another", Stopwatch.GetElapsedTime(began));
+        Measured($"from the loss of a machine until {core} was back from its backup on another", Stopwatch.GetElapsedTime(started));
     }
 
     private void AssertReadsNothing(string user, string token)
@@ -113,11 +113,11 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
     {
         string[] users = ["annie", "benno"];
         var writers = users.Select(_site.Write).ToList();
-        var (since, began) = (DateTimeOffset.UtcNow, Stopwatch.GetTimestamp());
+        var (since, started) = (DateTimeOffset.UtcNow, Stopwatch.GetTimestamp());
         try
         {
             await act();
-            Measured($"until {what}", Stopwatch.GetElapsedTime(began));
+            Measured($"until {what}", Stopwatch.GetElapsedTime(started));
         }
         finally
         {
@@ -126,10 +126,10 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
 
         foreach (var user in users)
         {
-            Measured($"the longest pause of {user} until {what}", _site.Pause(user, since));
+            Measured($"the longest pause of {user} until {what}", _site.LongestGap(user, since));
             Output.WriteLine(_site.Check(user));
         }
 
-        return users.Max(user => _site.Pause(user, since));
+        return users.Max(user => _site.LongestGap(user, since));
     }
 }

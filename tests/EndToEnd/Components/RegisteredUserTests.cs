@@ -8,7 +8,7 @@ public sealed class RegisteredUserTests(ITestOutputHelper output) : ClusterTest(
 {
     [Fact]
     [Trait("requirement", "S2")]
-    public async Task S2_the_cluster_learns_who_registered_with_an_instance_and_moves_nobody_whom_it_knows()
+    public async Task S2_the_cluster_learns_of_users_who_registered_with_an_instance_and_does_not_move_known_users()
     {
         await Nodes.FormOneAsync();
         var (users, file) = (Nodes[0].PathOf("users"), Nodes[0].PathOf("shop.yaml"));
@@ -34,7 +34,7 @@ public sealed class RegisteredUserTests(ITestOutputHelper output) : ClusterTest(
     /// <summary>Listing many users takes time, so a user can be removed during the listing.</summary>
     [Fact]
     [Trait("requirement", "S9")]
-    public async Task S9_whoever_is_removed_while_a_component_lists_its_users_does_not_come_back()
+    public async Task S9_a_user_who_is_removed_while_a_component_lists_its_users_does_not_come_back()
     {
         await Nodes.FormOneAsync();
         var (users, slow, file) = (Nodes[0].PathOf("users"), Nodes[0].PathOf("slow"), Nodes[0].PathOf("shop.yaml"));

@@ -8,14 +8,14 @@ namespace EndToEnd.Components;
 /// A typical day's work that uses every command of the previous release. In a mixed-version cluster each command must behave as
 /// before, whichever version runs the CLI and whichever version leads.
 /// </summary>
-internal sealed class ReleasedDay(TestCluster nodes, Action<string> say)
+internal sealed class ReleasedDay(TestCluster nodes, Action<string> log)
 {
     private const string Release = "tests/Pryvd.Tests/Cli/released/653fd507.txt";
 
     /// <summary>
     /// Each command with its expected exit code. Names in braces are placeholders that are filled in at run time.
     /// </summary>
-    private static readonly (int Code, string Line)[] Work =
+    private static readonly (int Code, string Line)[] Commands =
     [
         (0, "status"), (0, "version"), (0, "var set day=1 other=2"), (0, "var get day"), (0, "var list"), (0, "var history day"), (0, "var resolve --node {node}"), (0, "var export"), (0, "var import {vars}"),
         (0, "var generate password{turn}"), (0, "var set day=2"), (0, "var rollback day"), (0, "var delete day"),
@@ -37,40 +37,40 @@ internal sealed class ReleasedDay(TestCluster nodes, Action<string> say)
     ];
 
     /// <summary>Commands that need no cluster, create or dissolve one, never exit, or need an earlier failure.</summary>
-    private static readonly string[] Elsewhere =
+    private static readonly string[] SkippedCommands =
     [
         "check-config", "completion", "context add", "context list", "context remove", "context use", "dev", "guard", "run", "init", "join", "leave", "node decommission", "raft recover", "raft remove", "snapshot restore",
         "event watch", "node watch", "route watch", "var watch", "component adopt", "component forget-data", "component import", "component take-over",
         "component failover", "notify test", "ui",
     ];
 
-    private int _turns;
+    private int _runs;
 
     /// <summary>Returns the commands of the release that are in neither list.</summary>
     public static IEnumerable<string> Untried()
     {
         var paths = File.ReadLines(Path.Combine(Repository.Root, Release)).Where(line => line[0] != '-' && !line.Contains(" -", StringComparison.Ordinal)).ToList();
-        return paths.Where(path => !paths.Exists(other => other.StartsWith(path + " ", StringComparison.Ordinal)) && !Elsewhere.Contains(path) && !Array.Exists(Work, step => $"{step.Line} ".StartsWith(path + " ", StringComparison.Ordinal)));
+        return paths.Where(path => !paths.Exists(other => other.StartsWith(path + " ", StringComparison.Ordinal)) && !SkippedCommands.Contains(path) && !Array.Exists(Commands, step => $"{step.Line} ".StartsWith(path + " ", StringComparison.Ordinal)));
     }
 
-    /// <param name="at">The node whose daemon receives the commands.</param>
+    /// <param name="apiNode">The node whose daemon receives the commands.</param>
     /// <param name="program">The CLI executable, or null for the one under test.</param>
     /// <returns>The commands that exited with an unexpected code.</returns>
-    public async Task<IReadOnlyList<string>> LiveAsync(Harness.Node at, string? program)
+    public async Task<IReadOnlyList<string>> RunAsync(Harness.Node apiNode, string? program)
     {
-        var (turn, failures, id) = (++_turns, new List<string>(), "");
-        var known = await FilesAsync(at);
-        known["turn"] = $"{turn}";
-        (known["node"], known["other"]) = (at.Name, nodes.Nodes.First(node => node != at).Name);
-        foreach (var (code, line) in Work)
+        var (run, failures, id) = (++_runs, new List<string>(), "");
+        var placeholders = await FilesAsync(apiNode);
+        placeholders["turn"] = $"{run}";
+        (placeholders["node"], placeholders["other"]) = (apiNode.Name, nodes.Nodes.First(node => node != apiNode).Name);
+        foreach (var (code, line) in Commands)
         {
-            var words = line.Split(' ').Select(word => known.Aggregate(word, (filled, item) => filled.Replace($"{{{item.Key}}}", item.Value, StringComparison.Ordinal)).Replace("{id}", id, StringComparison.Ordinal));
-            var result = await PryvdProgram.RunAsync([.. words, "--socket", at.Socket], program: program);
+            var arguments = line.Split(' ').Select(word => placeholders.Aggregate(word, (filled, item) => filled.Replace($"{{{item.Key}}}", item.Value, StringComparison.Ordinal)).Replace("{id}", id, StringComparison.Ordinal));
+            var result = await PryvdProgram.RunAsync([.. arguments, "--socket", apiNode.Socket], program: program);
             id = line.EndsWith("-o json", StringComparison.Ordinal) && result.ExitCode == 0 ? IdIn(result.Out) : id;
             if (result.ExitCode != code)
             {
                 failures.Add($"{result.Line}: {result.ExitCode} {result.Error.Trim()}");
-                say($"  {failures[^1]}");
+                log($"  {failures[^1]}");
             }
         }
 
@@ -84,10 +84,10 @@ internal sealed class ReleasedDay(TestCluster nodes, Action<string> say)
         return $"{(root.TryGetProperty("jobs", out var jobs) ? jobs[0] : root).GetProperty("id")}";
     }
 
-    private static async Task<Dictionary<string, string>> FilesAsync(Harness.Node at)
+    private static async Task<Dictionary<string, string>> FilesAsync(Harness.Node apiNode)
     {
-        var files = new Dictionary<string, string> { ["place"] = Directory.CreateDirectory(at.PathOf("place")).FullName, ["snapshot"] = at.PathOf($"{Guid.NewGuid():N}.snapshot") };
-        files["export"] = at.PathOf($"{Guid.NewGuid():N}.export");
+        var files = new Dictionary<string, string> { ["place"] = Directory.CreateDirectory(apiNode.PathOf("place")).FullName, ["snapshot"] = apiNode.PathOf($"{Guid.NewGuid():N}.snapshot") };
+        files["export"] = apiNode.PathOf($"{Guid.NewGuid():N}.export");
         foreach (var (name, text) in new Dictionary<string, string>
         {
             ["vars"] = "cluster:\n  imported: 1\n",
@@ -109,7 +109,7 @@ internal sealed class ReleasedDay(TestCluster nodes, Action<string> say)
             ["nightly"] = "component: nightly\nschedule: \"0 3 1 1 *\"\ncommand: [/bin/true]\n",
         })
         {
-            files[name] = at.PathOf($"{name}.yaml");
+            files[name] = apiNode.PathOf($"{name}.yaml");
             await File.WriteAllTextAsync(files[name], text);
         }
 

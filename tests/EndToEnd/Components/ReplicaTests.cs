@@ -9,12 +9,12 @@ namespace EndToEnd.Components;
 /// <summary>H3, S4: redis-server and PostgreSQL of the distribution, with the component files and hooks of the examples, on three real daemons.</summary>
 public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output), IDisposable
 {
-    private static readonly TimeSpan Dead = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan DeadTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>H3: a follower must take over within the dead timeout plus this margin.</summary>
-    private static readonly TimeSpan Allowed = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(3);
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     [DatabaseFact]
     [Trait("Length", "Long")]
@@ -24,12 +24,12 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
     {
         await Nodes.FormThreeAsync();
         await PrepareAsync();
-        (await Nodes[0].Cli("var", "set", $"pryvd.dead_timeout_ms={Dead.TotalMilliseconds:F0}")).Ok();
+        (await Nodes[0].Cli("var", "set", $"pryvd.dead_timeout_ms={DeadTimeout.TotalMilliseconds:F0}")).Ok();
         IDatabase[] databases = [new Postgres(), new Redis()];
         (await Nodes[0].Cli(["component", "apply", .. databases.Select(database => Example(database.Example)), "--yes", "--detach"])).Ok();
         foreach (var database in databases)
         {
-            await WholeAsync(database);
+            await WaitUntilHealthyAsync(database);
         }
 
         foreach (var database in databases)
@@ -53,12 +53,12 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
     {
         await Nodes.FormThreeAsync();
         await PrepareAsync();
-        (await Nodes[0].Cli("var", "set", $"pryvd.dead_timeout_ms={Dead.TotalMilliseconds:F0}")).Ok();
+        (await Nodes[0].Cli("var", "set", $"pryvd.dead_timeout_ms={DeadTimeout.TotalMilliseconds:F0}")).Ok();
         IDatabase[] databases = [new Postgres(), new Redis()];
         (await Nodes[0].Cli(["component", "apply", .. databases.Select(database => Example(database.Example)), "--yes", "--detach"])).Ok();
         foreach (var database in databases)
         {
-            await WholeAsync(database);
+            await WaitUntilHealthyAsync(database);
             await using var writer = new Writer(database, Nodes);
             foreach (var victim in Nodes.Nodes)
             {
@@ -66,12 +66,12 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
             }
 
             await LosePowerAsync(database, writer, [.. Nodes.Nodes]);
-            var former = await PrimaryAsync(database);
-            await LosePowerAsync(database, writer, [.. Nodes.Nodes.OrderBy(node => node.Name == former.Node == database.KnowsPositionAtRest)]);
+            var previous = await PrimaryAsync(database);
+            await LosePowerAsync(database, writer, [.. Nodes.Nodes.OrderBy(node => node.Name == previous.Node == database.KnowsPositionAtRest)]);
             await writer.StopAsync();
             foreach (var copy in await CopiesAsync(database))
             {
-                await Until.Holds($"{copy.Id} has all {writer.Acknowledged.Count} writes that were acknowledged", async () => (await ReadAsync(database, copy)).IsSupersetOf(writer.Acknowledged), Patience);
+                await Until.Holds($"{copy.Id} has all {writer.Acknowledged.Count} writes that were acknowledged", async () => (await ReadAsync(database, copy)).IsSupersetOf(writer.Acknowledged), Timeout);
             }
 
             Output.WriteLine($"{database.Component}: {writer.Acknowledged.Count} writes were acknowledged while each machine and all at once lost their power, and all copies have them");
@@ -81,7 +81,7 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
     /// <summary>Kills the machines. The last one is restarted only after writes are accepted again.</summary>
     private async Task LosePowerAsync(IDatabase database, Writer writer, IReadOnlyList<EndToEnd.Harness.Node> victims)
     {
-        await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Patience);
+        await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout);
         var killedAt = Stopwatch.GetTimestamp();
         foreach (var victim in victims)
         {
@@ -93,11 +93,11 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
             await victim.StartAsync();
         }
 
-        var took = Stopwatch.GetElapsedTime(killedAt, await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Patience));
+        var took = Stopwatch.GetElapsedTime(killedAt, await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout));
         Measured($"{database.Component}: {victims.Count} of 3 machines killed to the next acknowledged write", took);
         await victims[^1].StartAsync();
         await Nodes.VotersAsync(3);
-        await WholeAsync(database);
+        await WaitUntilHealthyAsync(database);
     }
 
     /// <summary>
@@ -107,7 +107,7 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
     [DatabaseFact]
     [Trait("Length", "Long")]
     [Trait("requirement", "S5")]
-    public async Task S5_all_copies_have_what_was_there_when_the_backup_was_made()
+    public async Task S5_after_a_restore_all_copies_have_the_data_of_the_backup()
     {
         await Nodes.FormThreeAsync();
         await PrepareAsync();
@@ -116,7 +116,7 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         (await Nodes[0].Cli("backup", "setup", Nodes[0].PathOf("backups"))).Ok();
         foreach (var database in databases)
         {
-            await WholeAsync(database);
+            await WaitUntilHealthyAsync(database);
             await RestoreAsync(database);
         }
     }
@@ -125,30 +125,30 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
     {
         var instance = $"{database.Component}/0";
         await using var writer = new Writer(database, Nodes);
-        await Until.Holds($"{database.Component} has taken some writes", () => Task.FromResult(writer.Acknowledged.Count > 9), Patience);
+        await Until.Holds($"{database.Component} has taken some writes", () => Task.FromResult(writer.Acknowledged.Count > 9), Timeout);
         var before = writer.Acknowledged;
-        var askedAt = Stopwatch.GetTimestamp();
+        var requestedAt = Stopwatch.GetTimestamp();
         (await Nodes[0].Cli("backup", "create", instance)).Ok();
-        Measured($"{database.Component}: longest time without an acknowledged write during a backup", writer.LongestPause(askedAt));
-        await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Patience);
+        Measured($"{database.Component}: longest time without an acknowledged write during a backup", writer.LongestGap(requestedAt));
+        await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout);
         await writer.StopAsync();
         var last = writer.Acknowledged.Max();
 
         (await Nodes[0].Cli("backup", "verify", instance)).Ok();
         Assert.Contains(last, await ReadAsync(database, await PrimaryAsync(database)));
         (await Nodes[0].Cli("backup", "restore", instance, "--yes")).Ok();
-        await WholeAsync(database);
+        await WaitUntilHealthyAsync(database);
         var restored = await ReadAsync(database, await PrimaryAsync(database));
         Assert.DoesNotContain(before, number => !restored.Contains(number));
         Assert.DoesNotContain(last, restored);
 
         await using var next = new Writer(database, Nodes);
-        await next.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Patience);
+        await next.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout);
         await next.StopAsync();
         foreach (var copy in await CopiesAsync(database))
         {
             await Until.Holds($"{copy.Id} has the data of the backup and what came since", async () =>
-                await ReadAsync(database, copy) is var there && there.IsSupersetOf(restored.Concat(next.Acknowledged)) && !there.Contains(last), Patience);
+                await ReadAsync(database, copy) is var stored && stored.IsSupersetOf(restored.Concat(next.Acknowledged)) && !stored.Contains(last), Timeout);
         }
     }
 
@@ -171,8 +171,8 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
 
     private async Task FailOverAsync(IDatabase database)
     {
-        var former = (await CopiesAsync(database)).Single(copy => copy.Role == "primary");
-        var victim = Nodes.Nodes.Single(node => node.Name == former.Node);
+        var previous = (await CopiesAsync(database)).Single(copy => copy.Role == "primary");
+        var victim = Nodes.Nodes.Single(node => node.Name == previous.Node);
         if (await Nodes.LeaderAsync() == victim)
         {
             // Move leadership away first, so that an election does not count towards the failover time.
@@ -180,27 +180,27 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         }
 
         await using var writer = new Writer(database, Nodes);
-        await Until.Holds($"{database.Component} has taken some writes", () => Task.FromResult(writer.Acknowledged.Count > 9), Patience);
+        await Until.Holds($"{database.Component} has taken some writes", () => Task.FromResult(writer.Acknowledged.Count > 9), Timeout);
         var killedAt = Stopwatch.GetTimestamp();
         NodeProcesses.KillAll(victim);
-        var took = Stopwatch.GetElapsedTime(killedAt, await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Patience));
-        Measured($"{database.Component}: node of the primary killed to the next acknowledged write, dead timeout {Dead.TotalSeconds} s", took);
-        Assert.True(took <= Dead + Allowed, $"{database.Component} took writes again after {took.TotalMilliseconds:F0} ms");
-        await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Patience);
+        var took = Stopwatch.GetElapsedTime(killedAt, await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout));
+        Measured($"{database.Component}: node of the primary killed to the next acknowledged write, dead timeout {DeadTimeout.TotalSeconds} s", took);
+        Assert.True(took <= DeadTimeout + Margin, $"{database.Component} took writes again after {took.TotalMilliseconds:F0} ms");
+        await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout);
         await writer.StopAsync();
 
         var target = (await Writer.TargetAsync(Nodes.Running.First(), $"{database.Component}.example"))!.Value;
-        var there = await database.ReadAsync(target.Address, target.Port);
-        Assert.DoesNotContain(writer.Acknowledged, number => !there.Contains(number));
+        var stored = await database.ReadAsync(target.Address, target.Port);
+        Assert.DoesNotContain(writer.Acknowledged, number => !stored.Contains(number));
         Output.WriteLine($"{database.Component}: {writer.Acknowledged.Count} writes were acknowledged, and all are there");
         Assert.Contains("it is the most up-to-date copy, at position", (await Nodes.Running.First().CliJson("event", "list")).Ok().Out, StringComparison.Ordinal);
 
         // The old primary becomes a follower and gets the writes that it missed.
         await victim.StartAsync();
         await Nodes.VotersAsync(3);
-        await WholeAsync(database);
-        Assert.Equal("follower", (await CopiesAsync(database)).Single(copy => copy.Id == former.Id).Role);
-        await Until.Holds($"{former.Id} has all that {database.Component} has", async () => (await ReadAsync(database, former)).SetEquals(there), Patience);
+        await WaitUntilHealthyAsync(database);
+        Assert.Equal("follower", (await CopiesAsync(database)).Single(copy => copy.Id == previous.Id).Role);
+        await Until.Holds($"{previous.Id} has all that {database.Component} has", async () => (await ReadAsync(database, previous)).SetEquals(stored), Timeout);
     }
 
     /// <summary>
@@ -209,20 +209,20 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
     /// </summary>
     private async Task SwitchOverAsync(IDatabase database, bool isDrained)
     {
-        var (former, heir) = (await PrimaryAsync(database), (await CopiesAsync(database)).First(copy => copy.Role == "follower"));
+        var (previous, successor) = (await PrimaryAsync(database), (await CopiesAsync(database)).First(copy => copy.Role == "follower"));
         await using var writer = new Writer(database, Nodes);
-        await Until.Holds($"{database.Component} takes writes", () => Task.FromResult(writer.Acknowledged.Count > 4), Patience);
-        var askedAt = Stopwatch.GetTimestamp();
-        (await Nodes[0].Cli(isDrained ? ["node", "drain", former.Node] : ["component", "switchover", $"{database.Component}/0", "--to", heir.Node])).Ok();
+        await Until.Holds($"{database.Component} takes writes", () => Task.FromResult(writer.Acknowledged.Count > 4), Timeout);
+        var requestedAt = Stopwatch.GetTimestamp();
+        (await Nodes[0].Cli(isDrained ? ["node", "drain", previous.Node] : ["component", "switchover", $"{database.Component}/0", "--to", successor.Node])).Ok();
         var primary = await PrimaryAsync(database);
-        Assert.True(isDrained ? primary.Node != former.Node : primary.Id == heir.Id);
-        await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Patience);
+        Assert.True(isDrained ? primary.Node != previous.Node : primary.Id == successor.Id);
+        await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout);
         await writer.StopAsync();
-        Measured($"{database.Component}: longest time without an acknowledged write during {(isDrained ? "a drain" : "a switchover")}", writer.LongestPause(askedAt));
-        _ = isDrained ? (await Nodes[0].Cli("node", "restore", former.Node)).Ok() : null;
-        await WholeAsync(database);
-        var there = await ReadAsync(database, await PrimaryAsync(database));
-        Assert.DoesNotContain(writer.Acknowledged, number => !there.Contains(number));
+        Measured($"{database.Component}: longest time without an acknowledged write during {(isDrained ? "a drain" : "a switchover")}", writer.LongestGap(requestedAt));
+        _ = isDrained ? (await Nodes[0].Cli("node", "restore", previous.Node)).Ok() : null;
+        await WaitUntilHealthyAsync(database);
+        var stored = await ReadAsync(database, await PrimaryAsync(database));
+        Assert.DoesNotContain(writer.Acknowledged, number => !stored.Contains(number));
     }
 
     private async Task<Copy> PrimaryAsync(IDatabase database) => (await CopiesAsync(database)).Single(copy => copy.Role == "primary");
@@ -240,16 +240,16 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>Waits until all copies are healthy, and one is the primary.</summary>
-    private Task WholeAsync(IDatabase database) => Until.Holds($"all copies of {database.Component} are healthy", async () =>
-        await CopiesAsync(database) is { Count: > 1 } copies && copies.All(copy => copy.State == "healthy") && copies.Count(copy => copy.Role == "primary") == 1, Patience);
+    private Task WaitUntilHealthyAsync(IDatabase database) => Until.Holds($"all copies of {database.Component} are healthy", async () =>
+        await CopiesAsync(database) is { Count: > 1 } copies && copies.All(copy => copy.State == "healthy") && copies.Count(copy => copy.Role == "primary") == 1, Timeout);
 
     private async Task<IReadOnlyList<Copy>> CopiesAsync(IDatabase database)
     {
         var shown = await Nodes.Running.First().CliJson("component", "show", database.Component);
-        return shown.ExitCode != 0 ? [] : [.. shown.Json.GetProperty("component").GetProperty("instances").EnumerateArray().Select(Of)];
+        return shown.ExitCode != 0 ? [] : [.. shown.Json.GetProperty("component").GetProperty("instances").EnumerateArray().Select(ParseCopy)];
     }
 
-    private static Copy Of(JsonElement instance) => new(
+    private static Copy ParseCopy(JsonElement instance) => new(
         instance.GetProperty("id").GetString()!, instance.GetProperty("node").GetString() ?? "", instance.GetProperty("role").GetString() ?? "", instance.GetProperty("state").GetString()!,
         instance.GetProperty("address").GetString() ?? "", instance.GetProperty("ports").EnumerateObject().Select(port => port.Value.GetInt32()).FirstOrDefault());
 

@@ -7,7 +7,7 @@ namespace EndToEnd.Components;
 /// <summary>R5: a component is restarted while it serves requests.</summary>
 public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [Fact]
     [Trait("requirement", "R5")]
@@ -34,7 +34,7 @@ public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
         var (answered, bothDown) = (0, 0);
         while (!restart.IsCompleted)
         {
-            var isUp = await AnyAsync(http, urls);
+            var isUp = await AnyAnswersAsync(http, urls);
             answered += isUp ? 1 : 0;
             bothDown += isUp ? 0 : 1;
         }
@@ -46,7 +46,7 @@ public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
 
         // Check that these requests do detect when both instances are down.
         (await Nodes[1].Cli("component", "restart", "pair", "--all-at-once", "--detach")).Ok();
-        await Until.Holds("both are down", async () => !await AnyAsync(http, urls), Patience);
+        await Until.Holds("both are down", async () => !await AnyAnswersAsync(http, urls), Timeout);
     }
 
     private List<int> Runs() => [.. Nodes.Nodes.SelectMany(node => NodeProcesses.Components(node))];
@@ -61,7 +61,7 @@ public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
     /// Tries each instance in turn, like a client that retries elsewhere. Tries the first one again at the end, because it may
     /// have come back in the meantime.
     /// </summary>
-    private static async Task<bool> AnyAsync(HttpClient http, IReadOnlyList<Uri> urls)
+    private static async Task<bool> AnyAnswersAsync(HttpClient http, IReadOnlyList<Uri> urls)
     {
         foreach (var url in urls.Append(urls[0]))
         {

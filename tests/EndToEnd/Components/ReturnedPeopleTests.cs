@@ -12,7 +12,7 @@ namespace EndToEnd.Components;
 public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(output)
 {
     /// <summary>A component that fails to start if its data contains the file <c>bad</c>.</summary>
-    private const string Keeper = """
+    private const string KeeperYaml = """
         component: keeper
         command: [sh, -c, 'test ! -e "$PRYVD_DATA/bad" && exec sleep 100000']
         hooks:
@@ -20,104 +20,104 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
 
         """;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     private int _last;
 
     [Fact]
     [Trait("requirement", "S9")]
-    public async Task S9_a_folder_that_becomes_the_data_keeps_who_lives_there_and_nobody_who_was_deleted_meanwhile()
+    public async Task S9_an_adopted_folder_keeps_current_users_and_drops_users_removed_in_the_meantime()
     {
         await Nodes.FormOneAsync();
-        await ApplyAsync(Keeper);
-        await BeginAsync();
-        await TakeAwayAsync();
-        await ChangeAsync();
+        await ApplyAsync(KeeperYaml);
+        await AddUsersAsync();
+        await MoveHomeAwayAsync();
+        await EraseAndReplaceUsersAsync();
         (await AdoptAsync()).Ok();
-        await HasAsync("ana 1", "cleo 2");
+        await AssertUsersAsync("ana 1", "cleo 2");
 
         // Without the marker, only the operator knows the age of the data.
-        await TakeAwayAsync();
+        await MoveHomeAwayAsync();
         File.Delete(Nodes[0].PathOf("away/.pryvd-home"));
         (await AdoptAsync()).Refused(5, "its data of cleo, dora may belong to a previous owner of the name", "--as-of");
         (await AdoptAsync("--as-of", "1s")).Ok();
-        await HasAsync("ana 1", "cleo 2");
+        await AssertUsersAsync("ana 1", "cleo 2");
 
-        await TakeAwayAsync();
+        await MoveHomeAwayAsync();
         (await AdoptAsync("--as-of", "1d")).Ok();
-        await HasAsync("ana 1");
+        await AssertUsersAsync("ana 1");
     }
 
     [LabFact("rsync", "restic")]
     [Trait("requirement", "S9")]
-    public async Task S9_data_that_moved_or_comes_from_a_backup_or_a_standby_keeps_who_lives_there_and_nobody_who_was_deleted_meanwhile()
+    public async Task S9_data_from_a_move_backup_or_standby_keeps_current_users_and_drops_users_removed_in_the_meantime()
     {
         await Nodes.FormThreeAsync();
         (await Nodes[0].Cli("var", "set", "pryvd.dead_timeout_ms=2000", "pryvd.standby.after=2s")).Ok();
         (await Nodes[0].Cli("backup", "setup", Directory.CreateDirectory(Nodes[0].PathOf("backups")).FullName)).Ok();
-        await ApplyAsync($"{Keeper}home: standby\nstandby: 2s\n");
-        await BeginAsync();
-        var former = Path.GetDirectoryName(Assert.Single(await HomesAsync()))!;
+        await ApplyAsync($"{KeeperYaml}home: standby\nstandby: 2s\n");
+        await AddUsersAsync();
+        var previous = Path.GetDirectoryName(Assert.Single(await HomesAsync()))!;
         (await Nodes[0].Cli("component", "move", "keeper/0", "--timeout", "40s")).Ok();
-        await HasAsync("ana 1", "ben 1", "cleo 2", "dora 1");
+        await AssertUsersAsync("ana 1", "ben 1", "cleo 2", "dora 1");
 
         (await Nodes[0].Cli("backup", "create", "keeper/0")).Ok();
         var good = DateTimeOffset.UtcNow;
         await WriteAsync("bad", "");
         (await Nodes[0].Cli("backup", "create", "keeper/0")).Ok();
         File.Delete(Path.Combine(Assert.Single(await HomesAsync()), "bad"));
-        await ChangeAsync();
+        await EraseAndReplaceUsersAsync();
 
         // The old home from the move is still there. Restored data can be older than that home.
-        Assert.Single(Directory.GetDirectories(former, "0.moved-*"));
+        Assert.Single(Directory.GetDirectories(previous, "0.moved-*"));
 
         // The instance fails to start with the newest backup, so the restore is rolled back.
         (await Nodes[0].Cli("backup", "restore", "keeper/0", "--yes", "--timeout", "40s")).Refused(1, "has its previous data again");
-        await HasAsync("ana 1", "cleo 2", "dora 2");
+        await AssertUsersAsync("ana 1", "cleo 2", "dora 2");
         (await Nodes[0].Cli("backup", "restore", "keeper/0", "--at", $"{good:O}", "--yes", "--timeout", "40s")).Ok();
-        await HasAsync("ana 1", "cleo 2");
+        await AssertUsersAsync("ana 1", "cleo 2");
 
         await WriteAsync("user-dora", "2");
         var written = DateTimeOffset.UtcNow;
         await Until.Holds("its standby has all that", async () => (await InstanceAsync()).GetProperty("standby") is { ValueKind: JsonValueKind.Object } standby
-            && standby.GetProperty("moment").GetString() is { } moment && DateTimeOffset.Parse(moment, System.Globalization.CultureInfo.InvariantCulture) > written, Patience);
+            && standby.GetProperty("moment").GetString() is { } snapshotTime && DateTimeOffset.Parse(snapshotTime, System.Globalization.CultureInfo.InvariantCulture) > written, Timeout);
         var home = await NodeAsync();
         NodeProcesses.KillAll(home);
-        await Until.Holds("it runs elsewhere", async () => await NodeAsync() != home, Patience);
-        await HasAsync("ana 1", "cleo 2", "dora 2");
+        await Until.Holds("it runs elsewhere", async () => await NodeAsync() != home, Timeout);
+        await AssertUsersAsync("ana 1", "cleo 2", "dora 2");
     }
 
     /// <summary>The test writes to all copies itself, in place of a database's replication.</summary>
     [Fact]
     [Trait("requirement", "S9")]
-    public async Task S9_a_copy_that_takes_over_keeps_who_lives_there()
+    public async Task S9_a_follower_that_becomes_the_primary_keeps_current_users()
     {
         await Nodes.FormThreeAsync();
-        await ApplyAsync($"{Keeper}  position: [echo, '1']\nreplicas: 2\n");
-        await BeginAsync();
+        await ApplyAsync($"{KeeperYaml}  position: [echo, '1']\nreplicas: 2\n");
+        await AddUsersAsync();
 
         // The data cannot be deleted while the instance is stopped, so it is deleted at the next start.
         (await Nodes[0].Cli("component", "stop", "keeper")).Ok();
-        await StateAsync("stopped");
+        await WaitForStateAsync("stopped");
         (await Nodes[0].Cli("user", "remove", "dora")).Ok();
         (await Nodes[0].Cli("component", "start", "keeper")).Ok();
-        await StateAsync("healthy");
+        await WaitForStateAsync("healthy");
         (await Nodes[0].Cli("user", "add", "dora", "--to", "keeper/0")).Ok();
         await WriteAsync("user-dora", "2");
-        await NotedAsync();
+        await WaitForMarkerUpdateAsync();
 
         var primary = (await InstanceAsync()).GetProperty("id").GetString();
         (await Nodes[0].Cli("component", "switchover", "keeper/0", "--timeout", "40s")).Ok();
-        await StateAsync("healthy");
+        await WaitForStateAsync("healthy");
         Assert.NotEqual(primary, (await InstanceAsync()).GetProperty("id").GetString());
 
         // Wait for another check, which would delete any user who is mistaken for a previous owner of the name.
-        await NotedAsync();
-        await HasAsync("ana 1", "ben 1", "cleo 2", "dora 2");
+        await WaitForMarkerUpdateAsync();
+        await AssertUsersAsync("ana 1", "ben 1", "cleo 2", "dora 2");
     }
 
     /// <summary>Adds four users with data. The name cleo already belongs to its second owner.</summary>
-    private async Task BeginAsync()
+    private async Task AddUsersAsync()
     {
         (await Nodes[0].Cli("user", "add", "ana", "ben", "cleo", "dora", "--to", "keeper/0")).Ok();
         (await Nodes[0].Cli("user", "remove", "cleo")).Ok();
@@ -127,11 +127,11 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
             await WriteAsync($"user-{name}", person);
         }
 
-        await NotedAsync();
+        await WaitForMarkerUpdateAsync();
     }
 
     /// <summary>Erases one user, and gives another user's name to a new owner.</summary>
-    private async Task ChangeAsync()
+    private async Task EraseAndReplaceUsersAsync()
     {
         (await Nodes[0].Cli("user", "erase", "ben", "--yes", "--timeout", "40s")).Ok();
         (await Nodes[0].Cli("user", "remove", "dora")).Ok();
@@ -139,20 +139,20 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         if ((await HomesAsync()).Any(Directory.Exists))
         {
             await WriteAsync("user-dora", "2");
-            await NotedAsync();
+            await WaitForMarkerUpdateAsync();
         }
     }
 
     /// <summary>Waits until each home's marker records that the data under the current users' names belongs to them.</summary>
-    private async Task NotedAsync()
+    private async Task WaitForMarkerUpdateAsync()
     {
         var homes = await HomesAsync();
-        var before = homes.ToDictionary(home => home, GivenIn);
+        var before = homes.ToDictionary(home => home, UserPositionIn);
         (await Nodes[0].Cli("user", "add", $"other{++_last}", "--to", "keeper/0")).Ok();
-        await Until.Holds("the data says who has come", () => Task.FromResult(homes.All(home => string.CompareOrdinal(GivenIn(home), before[home]) > 0)), Patience);
+        await Until.Holds("the data says who has come", () => Task.FromResult(homes.All(home => string.CompareOrdinal(UserPositionIn(home), before[home]) > 0)), Timeout);
     }
 
-    private static string GivenIn(string home) => JsonDocument.Parse(File.ReadAllText(Path.Combine(home, ".pryvd-home"))).RootElement.GetProperty("Given").GetString()!;
+    private static string UserPositionIn(string home) => JsonDocument.Parse(File.ReadAllText(Path.Combine(home, ".pryvd-home"))).RootElement.GetProperty("Given").GetString()!;
 
     private async Task WriteAsync(string name, string text)
     {
@@ -163,10 +163,10 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
     }
 
     /// <summary>Waits until the instance is healthy, and asserts which users' data it has.</summary>
-    private async Task HasAsync(params string[] people)
+    private async Task AssertUsersAsync(params string[] users)
     {
-        await StateAsync("healthy");
-        Assert.All(await HomesAsync(), home => Assert.Equal(people, Directory.GetFiles(home, "user-*").Select(path => $"{Path.GetFileName(path)["user-".Length..]} {File.ReadAllText(path)}").Order(StringComparer.Ordinal)));
+        await WaitForStateAsync("healthy");
+        Assert.All(await HomesAsync(), home => Assert.Equal(users, Directory.GetFiles(home, "user-*").Select(path => $"{Path.GetFileName(path)["user-".Length..]} {File.ReadAllText(path)}").Order(StringComparer.Ordinal)));
     }
 
     private async Task ApplyAsync(string text)
@@ -176,13 +176,13 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "40s")).Ok();
     }
 
-    private async Task TakeAwayAsync()
+    private async Task MoveHomeAwayAsync()
     {
         (await Nodes[0].Cli("component", "stop", "keeper")).Ok();
-        await StateAsync("stopped");
+        await WaitForStateAsync("stopped");
         Directory.Move(Assert.Single(await HomesAsync()), Nodes[0].PathOf("away"));
         (await Nodes[0].Cli("component", "start", "keeper")).Ok();
-        await StateAsync("data_lost");
+        await WaitForStateAsync("data_lost");
     }
 
     private Task<CommandResult> AdoptAsync(params string[] more) => Nodes[0].Cli(["component", "adopt", "keeper/0", "--from", Nodes[0].PathOf("away"), .. more]);
@@ -194,13 +194,13 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
     }
 
     private async Task<IReadOnlyList<string>> HomesAsync() =>
-        [.. (await InstancesAsync()).Select(held => Path.Combine(Nodes.Nodes.Single(node => node.Name == held.GetProperty("node").GetString()).DataDir, "homes", held.GetProperty("id").GetString()!))];
+        [.. (await InstancesAsync()).Select(instance => Path.Combine(Nodes.Nodes.Single(node => node.Name == instance.GetProperty("node").GetString()).DataDir, "homes", instance.GetProperty("id").GetString()!))];
 
     /// <summary>Returns the copy that accepts writes.</summary>
-    private async Task<JsonElement> InstanceAsync() => (await InstancesAsync()).First(held => held.GetProperty("role").GetString() != "follower");
+    private async Task<JsonElement> InstanceAsync() => (await InstancesAsync()).First(instance => instance.GetProperty("role").GetString() != "follower");
 
     private async Task<IReadOnlyList<JsonElement>> InstancesAsync() =>
         [.. (await Nodes.Running.First().CliJson("component", "show", "keeper")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray()];
 
-    private Task StateAsync(string state) => Until.Holds($"it is {state}", async () => (await InstancesAsync()).All(held => held.GetProperty("state").GetString() == state), Patience);
+    private Task WaitForStateAsync(string state) => Until.Holds($"it is {state}", async () => (await InstancesAsync()).All(instance => instance.GetProperty("state").GetString() == state), Timeout);
 }

@@ -10,7 +10,7 @@ namespace EndToEnd.Components;
 /// <summary>R1, R2, R3, R8, H1, H2: components on real daemons, with a real guard and real processes.</summary>
 public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [Fact]
     [Trait("requirement", "R1")]
@@ -42,26 +42,26 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
     [Fact]
     [Trait("requirement", "M8")]
     [Trait("requirement", "R5")]
-    public async Task M8_R5_what_ran_on_a_node_that_leaves_ends_and_is_called_healthy_by_nobody()
+    public async Task M8_R5_instances_of_a_node_that_leaves_stop_and_are_no_longer_reported_as_healthy()
     {
         await Nodes.FormThreeAsync();
         await ApplyAsync(Web("web", 3, "wait"));
-        var gone = Nodes[2];
-        var pids = NodeProcesses.Components(gone);
+        var leaving = Nodes[2];
+        var pids = NodeProcesses.Components(leaving);
         Assert.NotEmpty(pids);
 
-        var said = (await gone.Cli("leave", "--purge", "--yes")).Ok();
-        Assert.Contains("The data of its instances stays in", said.Out, StringComparison.Ordinal);
-        Assert.NotEmpty(Directory.GetDirectories(Path.Combine(gone.DataDir, "homes", "web")));
-        await Until.Holds("what ran there has ended", () => Task.FromResult(pids.All(pid => !NodeProcesses.IsAlive(pid))), Patience);
+        var output = (await leaving.Cli("leave", "--purge", "--yes")).Ok();
+        Assert.Contains("The data of its instances stays in", output.Out, StringComparison.Ordinal);
+        Assert.NotEmpty(Directory.GetDirectories(Path.Combine(leaving.DataDir, "homes", "web")));
+        await Until.Holds("what ran there has ended", () => Task.FromResult(pids.All(pid => !NodeProcesses.IsAlive(pid))), Timeout);
         await Until.Holds("its home is not called healthy", async () =>
-            (await Nodes[0].Cli("component", "show", "web", "-o", "json")).Ok().Out.Contains("data_lost", StringComparison.Ordinal), Patience);
+            (await Nodes[0].Cli("component", "show", "web", "-o", "json")).Ok().Out.Contains("data_lost", StringComparison.Ordinal), Timeout);
         Assert.NotEmpty(NodeProcesses.Components(Nodes[0]));
     }
 
     [Fact]
     [Trait("requirement", "R5")]
-    public async Task R5_another_count_or_check_restarts_nothing_that_stays_and_another_command_everything()
+    public async Task R5_changing_the_count_or_a_check_restarts_nothing_but_changing_the_command_does()
     {
         await Nodes.FormOneAsync();
         await ApplyAsync(Web("web", 2, "wait"));
@@ -75,7 +75,7 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(second, NodeProcesses.Components(Nodes[0], "web/1"));
 
         await ApplyAsync(Web("web", 1, "wait"));
-        await Until.Holds("web/0 is left alone", () => Task.FromResult(NodeProcesses.Components(Nodes[0]).Count == 1), Patience);
+        await Until.Holds("web/0 is left alone", () => Task.FromResult(NodeProcesses.Components(Nodes[0]).Count == 1), Timeout);
         Assert.Equal(first, NodeProcesses.Components(Nodes[0], "web/0"));
 
         await ApplyAsync(Web("web", 1, "wait", every: "700ms", command: "bin/serve, again"));
@@ -93,12 +93,12 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
         var rows = Path.Combine(Nodes[0].DataDir, "homes/shop/0/rows");
         await ApplyAsync(file);
         (await Nodes[0].Cli("component", "delete", "shop", "--yes")).Ok();
-        await Until.Holds("it is gone", async () => (await Nodes[0].Cli("component", "show", "shop")).ExitCode != 0, Patience);
+        await Until.Holds("it is gone", async () => (await Nodes[0].Cli("component", "show", "shop")).ExitCode != 0, Timeout);
         (await Nodes[0].Cli("component", "rollback", "shop", "--yes", "--timeout", "40s")).Ok();
         Assert.Equal(2, File.ReadAllLines(rows).Length);
 
         (await Nodes[0].Cli("component", "delete", "shop", "--purge", "--yes")).Ok();
-        await Until.Holds("its data is gone", () => Task.FromResult(!Directory.Exists(Path.GetDirectoryName(rows))), Patience);
+        await Until.Holds("its data is gone", () => Task.FromResult(!Directory.Exists(Path.GetDirectoryName(rows))), Timeout);
         Assert.NotEqual(0, (await Nodes[0].Cli("component", "rollback", "shop", "--yes")).ExitCode);
         await ApplyAsync(file);
         Assert.Single(File.ReadAllLines(rows));
@@ -106,7 +106,7 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
 
     [Fact]
     [Trait("requirement", "H2")]
-    public async Task H2_what_may_move_runs_elsewhere_when_its_node_dies_and_what_waits_does_not()
+    public async Task H2_when_a_node_dies_movable_instances_start_elsewhere_and_the_others_wait()
     {
         await Nodes.FormThreeAsync();
         (await Nodes[0].Cli("var", "set", "pryvd.dead_timeout_ms=2000")).Ok();
@@ -114,24 +114,24 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
         await ApplyAsync(Web("waiter", 3, "wait"));
         var home = (await InstancesAsync("mover")).Single().GetProperty("node").GetString()!;
         var dead = Nodes.Nodes.Single(n => n.Name == home);
-        var asked = Nodes.Nodes.First(n => n != dead);
+        var apiNode = Nodes.Nodes.First(n => n != dead);
 
         NodeProcesses.KillAll(dead);
         var killed = Stopwatch.GetTimestamp();
-        await Until.Holds("mover/0 is healthy elsewhere", async () => (await InstancesAsync("mover", asked)).Any(i => i.GetProperty("node").GetString() != home && IsHealthy(i)), Patience);
+        await Until.Holds("mover/0 is healthy elsewhere", async () => (await InstancesAsync("mover", apiNode)).Any(i => i.GetProperty("node").GetString() != home && IsHealthy(i)), Timeout);
         Measured("node death to its instance healthy elsewhere, at a dead timeout of 2 s", Stopwatch.GetElapsedTime(killed));
-        Assert.Contains(await InstancesAsync("waiter", asked), i => i.GetProperty("node").GetString() == home && i.GetProperty("state").GetString() == "unknown");
+        Assert.Contains(await InstancesAsync("waiter", apiNode), i => i.GetProperty("node").GetString() == home && i.GetProperty("state").GetString() == "unknown");
 
         await dead.StartAsync();
         await HealthyAsync("waiter", 3);
         Assert.Empty(NodeProcesses.Components(dead, "mover/0"));
         var waited = (await InstancesAsync("waiter")).Single(i => i.GetProperty("node").GetString() == home).GetProperty("id").GetString()!;
-        await Until.Holds("what waited runs again", () => Task.FromResult(NodeProcesses.Components(dead, waited).Count == 1), Patience);
+        await Until.Holds("what waited runs again", () => Task.FromResult(NodeProcesses.Components(dead, waited).Count == 1), Timeout);
     }
 
     [Fact]
     [Trait("requirement", "M6")]
-    public async Task M6_a_drained_node_is_left_by_what_may_go_and_a_cordoned_one_takes_nothing_until_they_are_restored()
+    public async Task M6_movable_instances_leave_a_drained_node_and_a_cordoned_node_gets_none_until_it_is_restored()
     {
         await Nodes.FormThreeAsync();
         (await Nodes[0].Cli("node", "cordon", "n3")).Ok();
@@ -159,19 +159,19 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
 
     [Fact]
     [Trait("requirement", "H5")]
-    public async Task H5_a_component_that_exits_at_once_is_called_a_crash_loop_and_the_cluster_stays_calm()
+    public async Task H5_a_component_that_exits_immediately_is_reported_as_a_crash_loop_and_can_be_deleted()
     {
         await Nodes.FormOneAsync();
         var file = Nodes[0].PathOf("crash.yaml");
         await File.WriteAllTextAsync(file, "component: crash\ncommand: [sh, -c, \"exit 3\"]\n");
 
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--detach")).Ok();
-        await Until.Holds("crash/0 is in a crash loop", async () => (await InstancesAsync("crash")).Any(i => i.GetProperty("state").GetString() == "crash_loop"), Patience);
+        await Until.Holds("crash/0 is in a crash loop", async () => (await InstancesAsync("crash")).Any(i => i.GetProperty("state").GetString() == "crash_loop"), Timeout);
 
         var instance = (await InstancesAsync("crash")).Single();
         Assert.Contains("exited with code 3", instance.GetProperty("detail").GetString(), StringComparison.Ordinal);
         (await Nodes[0].Cli("component", "delete", "crash", "--yes")).Ok();
-        await Until.Holds("nothing of it is left", async () => (await Nodes[0].Cli("component", "show", "crash")).ExitCode == 4, Patience);
+        await Until.Holds("nothing of it is left", async () => (await Nodes[0].Cli("component", "show", "crash")).ExitCode == 4, Timeout);
     }
 
     private static bool IsHealthy(JsonElement instance) => instance.GetProperty("state").GetString() == "healthy";
@@ -179,7 +179,7 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
     private async Task ApplyAsync(string file) => (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "40s")).Ok();
 
     private Task HealthyAsync(string component, int count) => Until.Holds(
-        $"{count} healthy instances of {component}", async () => (await InstancesAsync(component)).Count(IsHealthy) == count, Patience);
+        $"{count} healthy instances of {component}", async () => (await InstancesAsync(component)).Count(IsHealthy) == count, Timeout);
 
     private async Task<IReadOnlyList<string?>> HomesAsync(string component) => [.. (await InstancesAsync(component)).Select(i => i.GetProperty("node").GetString())];
 

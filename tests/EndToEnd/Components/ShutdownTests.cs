@@ -12,7 +12,7 @@ public sealed class ShutdownTests(ITestOutputHelper output) : ClusterTest(output
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     /// <summary>A daemon that is the first process of its PID namespace treats SIGTERM as the shutdown of its machine.</summary>
-    private static readonly Habitat Container = new() { Entrance = ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child"] };
+    private static readonly Habitat Container = new() { CommandPrefix = ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child"] };
 
     [LabFact("rsync")]
     [Trait("requirement", "S8")]
@@ -39,7 +39,7 @@ public sealed class ShutdownTests(ITestOutputHelper output) : ClusterTest(output
 
         var daemon = await File.ReadAllTextAsync($"/proc/{home.ProcessId}/task/{home.ProcessId}/children");
         Signals.Send(int.Parse(daemon, CultureInfo.InvariantCulture), Signals.Terminate);
-        await home.EndsAsync();
+        await home.WaitForExitAsync();
 
         await Until.Holds(
             "the instance has failed over",

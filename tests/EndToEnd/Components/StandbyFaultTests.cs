@@ -17,13 +17,13 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
 {
     private const string Python = "/usr/bin/python3";
     private const int FaultsInCi = 3;
-    private const int MostDelayMs = 80;
+    private const int MaxDelayMs = 80;
 
-    private static readonly string Program = Path.Combine(Repository.Root, "tests/EndToEnd/Components/writing_programs.py");
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly string Script = Path.Combine(Repository.Root, "tests/EndToEnd/Components/writing_programs.py");
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     /// <summary>A short run uses only two nodes and one database, so that it does not wait for elections.</summary>
-    private static readonly bool IsShort = Number("STANDBY_SEEDS", or: FaultsInCi) == FaultsInCi;
+    private static readonly bool IsShort = Number("STANDBY_SEEDS", defaultValue: FaultsInCi) == FaultsInCi;
 
     /// <summary>"loose" outlives its guard. "leased" has a lease and is killed together with its guard.</summary>
     private static readonly string[] Databases = IsShort ? ["loose"] : ["loose", "leased"];
@@ -31,43 +31,43 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
     private enum Victim
     {
         HomeDaemon,
-        KeeperDaemon,
+        StandbyDaemon,
         HomeGuard,
         Leader,
-        KeeperGuard,
+        StandbyGuard,
         HomeMachine,
-        KeeperMachine,
+        StandbyMachine,
     }
 
     private enum Step
     {
-        Held,
+        Paused,
         Listed,
         Copied,
-        LetGo,
+        Resumed,
     }
 
     [LabFact("rsync")]
     [Trait("requirement", "S8")]
-    public async Task S8_whoever_dies_in_a_round_the_standby_opens_and_has_all_that_came_before_its_moment()
+    public async Task S8_whichever_process_dies_in_a_round_the_standby_opens_and_has_all_writes_before_its_snapshot()
     {
-        var (first, count) = (Number("STANDBY_SEED", or: 0), Number("STANDBY_SEEDS", or: FaultsInCi));
-        await BeginAsync();
+        var (first, count) = (Number("STANDBY_SEED", defaultValue: 0), Number("STANDBY_SEEDS", defaultValue: FaultsInCi));
+        await SetUpAsync();
         for (var seed = first; seed < first + count; seed++)
         {
             // Seven and four are coprime, so 28 consecutive seeds cover every victim at every step.
             var (victim, step, database) = ((Victim)(seed % 7), (Step)(seed % 4), Databases[seed / 2 % Databases.Length]);
-            var delay = new Random(seed).Next(MostDelayMs);
+            var delay = new Random(seed).Next(MaxDelayMs);
             Output.WriteLine($"SEED={seed}: {victim} dies {delay} ms after {step}, in a round of {database}");
             var began = Stopwatch.GetTimestamp();
-            await BefallAsync(victim, step, database, delay);
+            await InjectFaultAsync(victim, step, database, delay);
             Measured("recovery took", Stopwatch.GetElapsedTime(began));
         }
     }
 
-    private static int Number(string variable, int or) => int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : or;
+    private static int Number(string variable, int defaultValue) => int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : defaultValue;
 
-    private async Task BeginAsync()
+    private async Task SetUpAsync()
     {
         if (IsShort)
         {
@@ -85,7 +85,7 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
             var file = Nodes[0].PathOf($"{database}.yaml");
             await File.WriteAllTextAsync(file, $"""
                 component: {database}
-                command: [{Python}, {Program}, write, sqlite-wal, ., {ToldBy(database)}]
+                command: [{Python}, {Script}, write, sqlite-wal, ., {AcknowledgementFile(database)}]
                 home: {(database == "leased" ? "standby" : "wait")}
                 standby: 1s
                 stop: {"{ grace: 100ms }"}
@@ -99,7 +99,7 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
         }
     }
 
-    private async Task BefallAsync(Victim victim, Step step, string database, int delayMs)
+    private async Task InjectFaultAsync(Victim victim, Step step, string database, int delayMs)
     {
         var pair = await PairAsync(database);
         await ReachAsync(pair, step);
@@ -107,10 +107,10 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
         var (node, killed) = (await VictimAsync(victim, pair), Now);
         switch (victim)
         {
-            case Victim.HomeGuard or Victim.KeeperGuard:
+            case Victim.HomeGuard or Victim.StandbyGuard:
                 Signals.Send(NodeProcesses.Guard(node)!.Value, Signals.Kill);
                 break;
-            case Victim.HomeMachine or Victim.KeeperMachine:
+            case Victim.HomeMachine or Victim.StandbyMachine:
                 NodeProcesses.KillAll(node);
                 break;
             default:
@@ -120,16 +120,16 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
 
         if (!node.IsRunning)
         {
-            await RequireWholeAsync(pair);
+            await RequireConsistentAsync(pair);
             await node.StartAsync();
         }
 
         foreach (var each in Databases)
         {
             var all = await PairAsync(each);
-            await Until.Holds($"{each} writes again", () => Task.FromResult(Told(each).LastOrDefault().AtMs > killed + 100), Patience);
+            await Until.Holds($"{each} writes again", () => Task.FromResult(AcknowledgedWrites(each).LastOrDefault().AtMs > killed + 100), Timeout);
             await RequireNewerAsync(all, killed);
-            await RequireWholeAsync(all);
+            await RequireConsistentAsync(all);
         }
     }
 
@@ -137,7 +137,7 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
     {
         Victim.Leader => await Nodes.LeaderAsync(),
         Victim.HomeDaemon or Victim.HomeGuard or Victim.HomeMachine => pair.Home,
-        _ => pair.Keeper,
+        _ => pair.Standby,
     };
 
     /// <summary>
@@ -146,52 +146,52 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
     /// </summary>
     private static async Task ReachAsync(Pair pair, Step step)
     {
-        var (held, began) = (Path.Combine(pair.Home.DataDir, "guard/held"), DateTime.UtcNow);
-        bool IsHeld() => Directory.EnumerateFiles(held).Any(file => Path.GetFileName(file).StartsWith(pair.Database, StringComparison.Ordinal));
+        var (pauseFolder, began) = (Path.Combine(pair.Home.DataDir, "guard/held"), DateTime.UtcNow);
+        bool IsPaused() => Directory.EnumerateFiles(pauseFolder).Any(file => Path.GetFileName(file).StartsWith(pair.Database, StringComparison.Ordinal));
         bool IsNew(string pattern) => new DirectoryInfo(pair.Folder).EnumerateFiles(pattern).Any(file => file.LastWriteTimeUtc > began);
         await ReachAsync(step, () => step switch
         {
             Step.Listed => IsNew("work/now"),
             Step.Copied => IsNew("*.touched"),
-            _ => IsHeld(),
+            _ => IsPaused(),
         });
-        if (step == Step.LetGo)
+        if (step == Step.Resumed)
         {
-            await ReachAsync(step, () => !IsHeld());
+            await ReachAsync(step, () => !IsPaused());
         }
     }
 
     /// <summary>Polls as fast as possible, because the steps are short.</summary>
     private static Task ReachAsync(Step step, Func<bool> isReached) =>
-        Until.Holds($"a round has come to the step {step}", () => Task.FromResult(isReached()), Patience, TimeSpan.FromMilliseconds(1));
+        Until.Holds($"a round has come to the step {step}", () => Task.FromResult(isReached()), Timeout, TimeSpan.FromMilliseconds(1));
 
-    private static async Task RequireNewerAsync(Pair pair, long after) => await Until.Holds($"a round of {pair.Database} is complete", () => Task.FromResult(Whole(pair.Folder)?.MomentMs > after), Patience);
+    private static async Task RequireNewerAsync(Pair pair, long after) => await Until.Holds($"a round of {pair.Database} is complete", () => Task.FromResult(ReadCompleteCopy(pair.Folder)?.MomentMs > after), Timeout);
 
-    private async Task RequireWholeAsync(Pair pair)
+    private async Task RequireConsistentAsync(Pair pair)
     {
         // A round only modifies the other tree. If this tree is still the complete one after it was copied, it did not change
         // during the copy.
         var copy = Nodes[0].PathOf($"copy-{pair.Database}");
-        (string Tree, long MomentMs) whole;
+        (string Tree, long MomentMs) complete;
         do
         {
             Directory.CreateDirectory(copy);
             Directory.Delete(copy, recursive: true);
-            whole = Whole(pair.Folder) ?? throw new InvalidOperationException("there is no complete copy");
-            using var copying = Process.Start("cp", ["-a", $"{pair.Folder}/{whole.Tree}", copy]);
+            complete = ReadCompleteCopy(pair.Folder) ?? throw new InvalidOperationException("there is no complete copy");
+            using var copying = Process.Start("cp", ["-a", $"{pair.Folder}/{complete.Tree}", copy]);
             await copying.WaitForExitAsync();
         }
-        while (Whole(pair.Folder) != whole);
+        while (ReadCompleteCopy(pair.Folder) != complete);
 
-        using var opening = Process.Start(new ProcessStartInfo(Python, [Program, "check", "sqlite-wal", copy]) { RedirectStandardOutput = true })!;
-        var said = (await opening.StandardOutput.ReadToEndAsync()).Trim();
-        await opening.WaitForExitAsync();
-        Assert.True(opening.ExitCode == 0, $"the standby of {pair.Database} is broken: {said}");
-        var before = Told(pair.Database).Where(line => line.AtMs < whole.MomentMs).Select(line => line.Number).LastOrDefault();
-        Assert.True(long.Parse(said, CultureInfo.InvariantCulture) >= before, $"the standby of {pair.Database} has {said} numbers, and {before} were acknowledged before its moment");
+        using var check = Process.Start(new ProcessStartInfo(Python, [Script, "check", "sqlite-wal", copy]) { RedirectStandardOutput = true })!;
+        var output = (await check.StandardOutput.ReadToEndAsync()).Trim();
+        await check.WaitForExitAsync();
+        Assert.True(check.ExitCode == 0, $"the standby of {pair.Database} is broken: {output}");
+        var before = AcknowledgedWrites(pair.Database).Where(line => line.AtMs < complete.MomentMs).Select(line => line.Number).LastOrDefault();
+        Assert.True(long.Parse(output, CultureInfo.InvariantCulture) >= before, $"the standby of {pair.Database} has {output} numbers, and {before} were acknowledged before its moment");
     }
 
-    private static (string Tree, long MomentMs)? Whole(string folder)
+    private static (string Tree, long MomentMs)? ReadCompleteCopy(string folder)
     {
         var file = Path.Combine(folder, "whole");
         if (!File.Exists(file))
@@ -199,8 +199,8 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
             return null;
         }
 
-        using var note = JsonDocument.Parse(File.ReadAllBytes(file));
-        return (note.RootElement.GetProperty("Tree").GetString()!, note.RootElement.GetProperty("MomentMs").GetInt64());
+        using var marker = JsonDocument.Parse(File.ReadAllBytes(file));
+        return (marker.RootElement.GetProperty("Tree").GetString()!, marker.RootElement.GetProperty("MomentMs").GetInt64());
     }
 
     private async Task<Pair> PairAsync(string database)
@@ -222,7 +222,7 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
 
             pair = new Pair(database, Named(instance.GetProperty("node")), Named(standby.GetProperty("node")));
             return Directory.Exists(pair.Folder);
-        }, Patience);
+        }, Timeout);
         return pair!;
     }
 
@@ -230,16 +230,16 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
 
     private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
-    private string ToldBy(string database) => Nodes[0].PathOf($"{database}.told");
+    private string AcknowledgementFile(string database) => Nodes[0].PathOf($"{database}.told");
 
     /// <summary>Returns the acknowledged writes with their times.</summary>
-    private List<(long AtMs, long Number)> Told(string database) => !File.Exists(ToldBy(database)) ? [] : [.. File.ReadAllLines(ToldBy(database)).Select(line => line.Split(' ')).Where(words => words.Length == 2)
-        .Select(words => (long.Parse(words[0], CultureInfo.InvariantCulture), long.Parse(words[1], CultureInfo.InvariantCulture)))];
+    private List<(long AtMs, long Number)> AcknowledgedWrites(string database) => !File.Exists(AcknowledgementFile(database)) ? [] : [.. File.ReadAllLines(AcknowledgementFile(database)).Select(line => line.Split(' ')).Where(fields => fields.Length == 2)
+        .Select(fields => (long.Parse(fields[0], CultureInfo.InvariantCulture), long.Parse(fields[1], CultureInfo.InvariantCulture)))];
 
     /// <param name="Home">The node that has the data.</param>
-    /// <param name="Keeper">The node that has the standby.</param>
-    private sealed record Pair(string Database, Node Home, Node Keeper)
+    /// <param name="Standby">The node that has the standby.</param>
+    private sealed record Pair(string Database, Node Home, Node Standby)
     {
-        public string Folder => Path.Combine(Keeper.DataDir, "homes", Database, "0.standby");
+        public string Folder => Path.Combine(Standby.DataDir, "homes", Database, "0.standby");
     }
 }

@@ -18,7 +18,7 @@ public sealed class TakeOverTests(ITestOutputHelper output) : ClusterTest(output
     private const string Web = "exec httpd -f -p 127.0.0.1:PORT -h /srv";
 
     [ContainerFact]
-    public async Task What_a_client_wrote_is_there_whether_the_take_over_succeeds_or_not()
+    public async Task No_acknowledged_write_is_lost_whether_the_take_over_succeeds_or_fails()
     {
         var podman = Own(ContainerEngine.New());
         await Nodes.FormAsync(new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = podman.Socket } });
@@ -32,20 +32,20 @@ public sealed class TakeOverTests(ITestOutputHelper output) : ClusterTest(output
 
         await File.WriteAllTextAsync(node.PathOf("ill.yaml"), Wiki(database, web, "[test, -e, /nowhere]").Replace("exec httpd -f", "exec sleep 1000 #", StringComparison.Ordinal));
         (await node.Cli("component", "take-over", node.PathOf("ill.yaml"), "--yes", "--timeout", "4s")).Refused(1);
-        await client.GoesOnAsync();
+        await client.WaitForWritesAsync();
         Assert.Equal("db running,web running", States(podman));
         Assert.Contains("There is no component", (await node.Cli("component", "show", "wiki")).Error, StringComparison.Ordinal);
 
         await File.WriteAllTextAsync(node.PathOf("wiki.yaml"), Wiki(database, web, "[test, -e, /db/log]"));
         (await node.Cli("component", "take-over", node.PathOf("wiki.yaml"), "--yes")).Ok();
-        await client.GoesOnAsync();
+        await client.WaitForWritesAsync();
         Assert.Equal("db exited,web exited", States(podman));
-        Measured("longest pause of the client", client.LongestPause);
+        Measured("longest pause of the client", client.LongestGap);
 
         using var http = new HttpClient();
         var acknowledged = client.Acknowledged().ToHashSet();
-        var kept = (await http.GetStringAsync($"http://127.0.0.1:{web}/log")).Split('\n').ToHashSet();
-        Assert.Subset(kept, acknowledged);
+        var stored = (await http.GetStringAsync($"http://127.0.0.1:{web}/log")).Split('\n').ToHashSet();
+        Assert.Subset(stored, acknowledged);
     }
 
     private static void Run(ContainerEngine podman, string service, string target, string script, int port) => podman.Run(
@@ -92,7 +92,7 @@ public sealed class TakeOverTests(ITestOutputHelper output) : ClusterTest(output
 
         public Client(int port) => _writing = Task.Run(() => WriteAsync(port));
 
-        public TimeSpan LongestPause { get; private set; }
+        public TimeSpan LongestGap { get; private set; }
 
         public IReadOnlyList<string> Acknowledged()
         {
@@ -102,7 +102,7 @@ public sealed class TakeOverTests(ITestOutputHelper output) : ClusterTest(output
             }
         }
 
-        public async Task GoesOnAsync()
+        public async Task WaitForWritesAsync()
         {
             var before = Acknowledged().Count;
             await Until.Holds("writes are acknowledged", () => Task.FromResult(Acknowledged().Count > before + 5));
@@ -125,7 +125,7 @@ public sealed class TakeOverTests(ITestOutputHelper output) : ClusterTest(output
                 {
                     if ((await _http.GetStringAsync($"http://127.0.0.1:{port}/cgi-bin/add?{number}")).Contains("kept", StringComparison.Ordinal))
                     {
-                        LongestPause = Stopwatch.GetElapsedTime(last) is var pause && pause > LongestPause && _acknowledged.Count > 0 ? pause : LongestPause;
+                        LongestGap = Stopwatch.GetElapsedTime(last) is var gap && gap > LongestGap && _acknowledged.Count > 0 ? gap : LongestGap;
                         last = Stopwatch.GetTimestamp();
                         lock (_acknowledged)
                         {
@@ -133,7 +133,7 @@ public sealed class TakeOverTests(ITestOutputHelper output) : ClusterTest(output
                         }
                     }
                 }
-                catch (Exception refused) when (refused is HttpRequestException or OperationCanceledException)
+                catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
                 {
                     await Task.Delay(20);
                 }

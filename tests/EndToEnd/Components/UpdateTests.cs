@@ -9,12 +9,12 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Good = "exec sleep 1000";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [Fact]
     [Trait("requirement", "R5")]
     [Trait("requirement", "R10")]
-    public async Task R5_R10_a_version_that_crashes_or_is_not_verified_goes_back_by_itself_and_the_others_run_on()
+    public async Task R5_R10_a_version_that_crashes_or_fails_verification_is_rolled_back_and_the_other_instances_keep_running()
     {
         await Nodes.FormThreeAsync();
         (await ApplyAsync(Good, "true")).Ok();
@@ -24,14 +24,14 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
         var crashed = await ApplyAsync("exit 3", "true");
         Assert.Equal(1, crashed.ExitCode);
         Assert.Contains("Version 2 of core failed and was rolled back automatically: core/0 is in a crash loop", crashed.Error, StringComparison.Ordinal);
-        await BackAsync();
+        await WaitForRollbackAsync();
         Assert.Equal(2, before.Count(item => Pids()[item.Key].SequenceEqual(item.Value)));
 
         // Update again, this time with a version that starts but fails its verification.
         var wrong = await ApplyAsync(Good + "; true", "false");
         Assert.Equal(1, wrong.ExitCode);
         Assert.Contains("its version was not verified: the command exited with code 1", wrong.Error, StringComparison.Ordinal);
-        await BackAsync();
+        await WaitForRollbackAsync();
         Assert.Equal(2, before.Count(item => Pids()[item.Key].SequenceEqual(item.Value)));
 
         Assert.Contains("crash loop", (await Nodes[1].Cli("component", "history", "core")).Ok().Out, StringComparison.Ordinal);
@@ -43,27 +43,27 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
     /// <summary>The default behaviour: files without an update policy, and commands without options.</summary>
     [Fact]
     [Trait("requirement", "R14")]
-    public async Task R14_what_goes_wrong_leaves_the_version_before_and_the_database_beside_it_running()
+    public async Task R14_a_failed_update_is_rolled_back_and_does_not_restart_the_database_part()
     {
         await Nodes.FormOneAsync();
         (await Nodes[0].Cli("var", "set", "word=one")).Ok();
-        (await ShopAsync("exec sleep 1001")).Ok();
+        (await ApplyShopAsync("exec sleep 1001")).Ok();
         var (web, db) = (PidOf("1001"), PidOf("1002"));
 
         (await Nodes[0].Cli("var", "set", "word=two")).Ok();
-        await Until.Holds("the program that reads the variable has started again", () => Task.FromResult(NodeProcesses.Components(Nodes[0]).Any(pid => pid != web && IsOf(pid, "1001"))), Patience);
+        await Until.Holds("the program that reads the variable has started again", () => Task.FromResult(NodeProcesses.Components(Nodes[0]).Any(pid => pid != web && IsSleepOf(pid, "1001"))), Timeout);
         Assert.Equal(db, PidOf("1002"));
 
-        var failed = await ShopAsync("sleep 1; exit 1");
+        var failed = await ApplyShopAsync("sleep 1; exit 1");
         Assert.Equal(1, failed.ExitCode);
         Assert.Contains("Version 2 of shop failed and was rolled back automatically", failed.Error, StringComparison.Ordinal);
-        await Until.Holds("the previous version runs", () => Task.FromResult(NodeProcesses.Components(Nodes[0]).Any(pid => IsOf(pid, "1001"))), Patience);
+        await Until.Holds("the previous version runs", () => Task.FromResult(NodeProcesses.Components(Nodes[0]).Any(pid => IsSleepOf(pid, "1001"))), Timeout);
         Assert.Equal(db, PidOf("1002"));
     }
 
     [Fact]
     [Trait("requirement", "R14")]
-    public async Task R14_a_port_that_somebody_else_has_is_replaced_and_nobody_waits_for_what_no_node_can_take()
+    public async Task R14_an_auto_port_that_is_in_use_is_replaced_and_apply_does_not_wait_for_an_unplaceable_instance()
     {
         await Nodes.FormOneAsync();
         const string Api = "component: api\ncommand: [sleep, \"1000\"]\nports: { http: auto }\n";
@@ -74,7 +74,7 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
         {
             other.Start();
             (await Nodes[0].Cli("component", "start", "api", "--yes")).Ok();
-            await Until.Holds("it runs at another port", async () => await PortAsync() != port && NodeProcesses.Components(Nodes[0], "api/0").Count > 0, Patience);
+            await Until.Holds("it runs at another port", async () => await PortAsync() != port && NodeProcesses.Components(Nodes[0], "api/0").Count > 0, Timeout);
         }
 
         var refused = await ApplyTextAsync("component: gpu\ncommand: [sleep, \"1000\"]\nconstraints: [{ tag: gpu }]\n");
@@ -86,11 +86,11 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
     private async Task<int> PortAsync() =>
         (await Nodes[0].CliJson("component", "show", "api")).Ok().Json.GetProperty("component").GetProperty("instances")[0].GetProperty("ports").GetProperty("http").GetInt32();
 
-    private int PidOf(string word) => NodeProcesses.Components(Nodes[0]).Single(pid => IsOf(pid, word));
+    private int PidOf(string seconds) => NodeProcesses.Components(Nodes[0]).Single(pid => IsSleepOf(pid, seconds));
 
-    private static bool IsOf(int pid, string word) => ProcFiles.Read(pid, "cmdline").Contains($"sleep\0{word}", StringComparison.Ordinal);
+    private static bool IsSleepOf(int pid, string seconds) => ProcFiles.Read(pid, "cmdline").Contains($"sleep\0{seconds}", StringComparison.Ordinal);
 
-    private Task<CommandResult> ShopAsync(string script) => ApplyTextAsync($$"""
+    private Task<CommandResult> ApplyShopAsync(string script) => ApplyTextAsync($$"""
         component: shop
         parts:
           web:
@@ -111,7 +111,7 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
 
     private Dictionary<string, IReadOnlyCollection<int>> Pids() => Nodes.Nodes.ToDictionary(node => node.Name, node => (IReadOnlyCollection<int>)[.. NodeProcesses.Components(node)]);
 
-    private Task BackAsync() => Until.Holds(
+    private Task WaitForRollbackAsync() => Until.Holds(
         "all instances run the previous version",
         async () =>
         {
@@ -119,7 +119,7 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
             return component.GetProperty("update") is { ValueKind: JsonValueKind.Object } update && update.GetProperty("state").GetString() == "rolled_back"
                 && component.GetProperty("instances").EnumerateArray().All(instance => instance.GetProperty("state").GetString() == "healthy");
         },
-        Patience);
+        Timeout);
 
     private async Task<CommandResult> ApplyAsync(string script, string verify) => await Nodes[0].Cli("component", "apply", await FileAsync(script, verify), "--yes", "--timeout", "50s");
 

@@ -10,7 +10,7 @@ namespace EndToEnd.Components;
 /// <summary>G2, R5: a component of three nodes is updated while 200 requests a second come in through nginx.</summary>
 public sealed class UpdateUnderLoadTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(5);
 
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(10) };
     private readonly string _proxied = $"127.0.0.1:{FreePort()}";
@@ -49,18 +49,18 @@ public sealed class UpdateUnderLoadTests(ITestOutputHelper output) : ClusterTest
     /// <summary>Sends one request every 5 ms, without waiting for earlier responses.</summary>
     private async Task<IReadOnlyList<string>> LoadAsync(CancellationToken stop)
     {
-        var under = new List<Task<string>>();
-        using var timer = new PeriodicTimer(Pace);
+        var requests = new List<Task<string>>();
+        using var timer = new PeriodicTimer(RequestInterval);
         using var ending = stop.Register(timer.Dispose);
         while (await timer.WaitForNextTickAsync(CancellationToken.None))
         {
-            under.Add(AnswerAsync());
+            requests.Add(RequestAsync());
         }
 
-        return await Task.WhenAll(under);
+        return await Task.WhenAll(requests);
     }
 
-    private async Task<string> AnswerAsync()
+    private async Task<string> RequestAsync()
     {
         try
         {
@@ -87,7 +87,7 @@ public sealed class UpdateUnderLoadTests(ITestOutputHelper output) : ClusterTest
             server { listen {{_proxied}}; location / { proxy_pass http://site; proxy_next_upstream error timeout; } }
             """));
         var nginx = Process.Start(new ProcessStartInfo(File.Exists("/usr/sbin/nginx") ? "/usr/sbin/nginx" : "nginx", ["-p", folder, "-c", file]))!;
-        await Until.Holds("nginx passes requests on", async () => await AnswerAsync() == "one\n", TimeSpan.FromSeconds(20));
+        await Until.Holds("nginx passes requests on", async () => await RequestAsync() == "one\n", TimeSpan.FromSeconds(20));
         return nginx;
     }
 

@@ -15,7 +15,7 @@ namespace EndToEnd.Components;
 /// </summary>
 public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
 {
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxWriteGap = TimeSpan.FromSeconds(5);
 
     private const string Release = "0.4";
 
@@ -24,7 +24,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
 
     private const string TooOld = "0.2";
 
-    private readonly List<TimeSpan> _pauses = [];
+    private readonly List<TimeSpan> _gaps = [];
 
     public static TheoryData<string, int> Seeds
     {
@@ -68,12 +68,12 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         await writers.StopAsync();
         foreach (var node in Nodes.Nodes)
         {
-            await writers.HoldOnAsync(node);
+            await writers.VerifyOnAsync(node);
         }
 
         RequireNoRestart();
-        Output.WriteLine($"UPGRADED from {release}, seed {seed}: {writers.Acknowledged} writes, longest pause {_pauses.Max().TotalMilliseconds:F0} ms");
-        Assert.True(_pauses.Max() < LongestPause, $"nothing was written for {_pauses.Max()}");
+        Output.WriteLine($"UPGRADED from {release}, seed {seed}: {writers.Acknowledged} writes, longest pause {_gaps.Max().TotalMilliseconds:F0} ms");
+        Assert.True(_gaps.Max() < MaxWriteGap, $"nothing was written for {_gaps.Max()}");
     }
 
     /// <summary>The CLI of one version sends the commands while the other version leads.</summary>
@@ -82,14 +82,14 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
     [InlineData("new")]
     [Trait("requirement", "M13")]
     [Trait("Length", "Long")]
-    public async Task M13_what_the_former_release_could_do_works_in_a_cluster_of_both_versions(string program)
+    public async Task M13_the_commands_of_the_previous_release_work_in_a_mixed_version_cluster(string program)
     {
         var old = Old();
         await FormAsync(old);
         await RestartAsync(Nodes[0], isKilled: false, program: null);
-        var asked = Nodes[program == "old" ? 0 : 1];
-        await LeadAsync(asked);
-        Assert.Empty(await new ReleasedDay(Nodes, Output.WriteLine).LiveAsync(asked, program == "old" ? old : null));
+        var apiNode = Nodes[program == "old" ? 0 : 1];
+        await LeadAsync(apiNode);
+        Assert.Empty(await new ReleasedDay(Nodes, Output.WriteLine).RunAsync(apiNode, program == "old" ? old : null));
         await Nodes.SameDigestAsync();
     }
 
@@ -97,7 +97,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
     [Fact]
     [Trait("requirement", "M13")]
     [Trait("Length", "Long")]
-    public async Task M13_beside_nodes_of_an_older_release_the_new_version_does_not_run_and_says_what_to_install()
+    public async Task M13_the_new_version_refuses_to_run_with_nodes_that_are_too_old_and_says_what_to_install()
     {
         await FormAsync(Old(TooOld));
         await RefusedAsync(Nodes[2]);
@@ -161,8 +161,8 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
 
         await Nodes.VotersAsync(3);
         await writers.MoreAsync(20);
-        _pauses.Add(writers.LongestPauseSince(began));
-        await writers.HoldAsync(async () => await Nodes.SameDigestAsync());
+        _gaps.Add(writers.LongestGapSince(began));
+        await writers.WhilePausedAsync(async () => await Nodes.SameDigestAsync());
     }
 
     private static async Task RestartAsync(Harness.Node node, bool isKilled, string? program)
@@ -211,6 +211,6 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         (string[])[Leased, Loose, Waiter],
         component => Assert.True(Beats.Lives(component).Count == Nodes.Nodes.Count, $"{component} was restarted:\n{string.Join('\n', Beats.Lives(component))}"));
 
-    private static int Setting(string name, int otherwise) =>
-        int.TryParse(Environment.GetEnvironmentVariable(name), NumberStyles.None, CultureInfo.InvariantCulture, out var set) ? set : otherwise;
+    private static int Setting(string name, int defaultValue) =>
+        int.TryParse(Environment.GetEnvironmentVariable(name), NumberStyles.None, CultureInfo.InvariantCulture, out var set) ? set : defaultValue;
 }

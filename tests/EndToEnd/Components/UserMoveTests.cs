@@ -9,7 +9,7 @@ namespace EndToEnd.Components;
 /// <summary>S2: a user of the example "core" moves while a client writes, and machines lose power during the move.</summary>
 public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output), IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     /// <summary>The hook that runs in each step. The test blocks the move in that hook.</summary>
     private static readonly Dictionary<string, string> HookOf = new()
@@ -20,7 +20,7 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         ["delete"] = HookNames.Delete,
     };
 
-    private string Hold => Nodes[0].PathOf("hold");
+    private string BlockFile => Nodes[0].PathOf("hold");
 
     [Fact]
     [Trait("requirement", "S2")]
@@ -28,7 +28,7 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
     {
         await FormAsync();
         await using var writer = await StartAsync("ada");
-        writer.Measure();
+        writer.ResetLongestGap();
         (await Nodes[0].Cli("user", "move", "ada", "--to", "core/1", "--keep", "0s", "--timeout", "60s")).Ok();
         var moved = writer.Count;
         await Until.Holds("the user writes in the new home", () => Task.FromResult(writer.Count > moved + 20));
@@ -43,7 +43,7 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
     [Fact]
     [Trait("requirement", "S2")]
     [Trait("Length", "Long")]
-    public async Task S2_a_user_has_one_home_with_all_events_whoever_loses_its_power_at_whichever_step()
+    public async Task S2_a_user_has_one_home_with_all_events_whichever_machine_loses_power_at_whichever_step()
     {
         await FormAsync();
         foreach (var step in UserMoveJob.Kind.Steps.Select(step => step.Name).Where(HookOf.ContainsKey))
@@ -54,7 +54,7 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
                 await using var writer = await StartAsync(user);
                 await MoveWithFaultAsync(user, step, victim);
                 var written = writer.Count;
-                await Until.Holds("the user writes again", () => Task.FromResult(writer.Count > written + 20), Patience);
+                await Until.Holds("the user writes again", () => Task.FromResult(writer.Count > written + 20), Timeout);
                 Output.WriteLine($"{user} lives in {await writer.RequireAllAsync()}");
             }
         }
@@ -71,15 +71,15 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
     {
         var (hook, from) = (HookOf[step], await HomeAsync(user));
         var to = from == "core/0" ? "core/1" : "core/0";
-        await File.WriteAllTextAsync($"{Hold}-{hook}", "");
+        await File.WriteAllTextAsync($"{BlockFile}-{hook}", "");
         (await Nodes.Running.First().Cli("user", "move", user, "--to", to, "--keep", "1ms", "--detach")).Ok();
-        await Until.Holds($"the job is at {step}", async () => (await JobAsync()).GetProperty("step").GetString() == step && File.Exists($"{Hold}-{hook}-reached"), Patience);
+        await Until.Holds($"the job is at {step}", async () => (await JobAsync()).GetProperty("step").GetString() == step && File.Exists($"{BlockFile}-{hook}-reached"), Timeout);
         var dead = victim == "leader" ? await Nodes.LeaderAsync() : await NodeOfAsync(victim == "target" ? to : from);
         NodeProcesses.KillAll(dead);
-        File.Delete($"{Hold}-{hook}");
-        File.Delete($"{Hold}-{hook}-reached");
+        File.Delete($"{BlockFile}-{hook}");
+        File.Delete($"{BlockFile}-{hook}-reached");
         await dead.StartAsync();
-        await Until.Holds("the job has ended", async () => (await JobAsync()).GetProperty("state").GetString() is "done" or "failed", Patience);
+        await Until.Holds("the job has ended", async () => (await JobAsync()).GetProperty("state").GetString() is "done" or "failed", Timeout);
         Output.WriteLine($"{victim} at {step}: {(await JobAsync()).GetProperty("message").GetString()}");
     }
 
@@ -90,19 +90,19 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         (await Nodes[0].Cli("user", "replicate", user, "--to", other)).Ok();
         var copy = (await Nodes[0].CliJson("user", "show", user)).Ok().Json.GetProperty("homes")[0].GetProperty("replicas")[0];
         var events = new Uri($"http://{copy.GetProperty("address").GetString()}:{copy.GetProperty("ports").GetProperty("http").GetInt32()}/users/{user}/events");
-        await Until.Holds("the copy has all events", async () => await writer.ReadAsync(events) is { } there && there.SequenceEqual((await writer.ReadAsync((await writer.FindAsync())!.Value.Events))!), Patience);
+        await Until.Holds("the copy has all events", async () => await writer.ReadAsync(events) is { } copied && copied.SequenceEqual((await writer.ReadAsync((await writer.FindAsync())!.Value.Events))!), Timeout);
         Assert.Equal(System.Net.HttpStatusCode.ServiceUnavailable, await writer.PostAsync(events, 0));
 
         // Rolling back a move to that instance deletes the copy, so replication starts again from scratch.
-        await File.WriteAllTextAsync($"{Hold}-verify", "");
+        await File.WriteAllTextAsync($"{BlockFile}-verify", "");
         (await Nodes[0].Cli("user", "move", user, "--to", other, "--detach")).Ok();
-        await Until.Holds("the move is at its last copy", () => Task.FromResult(File.Exists($"{Hold}-verify-reached")), Patience);
+        await Until.Holds("the move is at its last copy", () => Task.FromResult(File.Exists($"{BlockFile}-verify-reached")), Timeout);
         (await Nodes[0].Cli("job", "cancel", $"{(await JobAsync()).GetProperty("id")}", "--now")).Ok();
-        File.Delete($"{Hold}-verify");
-        File.Delete($"{Hold}-verify-reached");
-        await Until.Holds("the copy has all events again", async () => await writer.ReadAsync(events) is { } there && there.SequenceEqual((await writer.ReadAsync((await writer.FindAsync())!.Value.Events))!), Patience);
+        File.Delete($"{BlockFile}-verify");
+        File.Delete($"{BlockFile}-verify-reached");
+        await Until.Holds("the copy has all events again", async () => await writer.ReadAsync(events) is { } copied && copied.SequenceEqual((await writer.ReadAsync((await writer.FindAsync())!.Value.Events))!), Timeout);
         (await Nodes[0].Cli("user", "replicate", user, "--to", other, "--end")).Ok();
-        await Until.Holds("the copy is deleted", async () => await writer.ReadAsync(events) is null, Patience);
+        await Until.Holds("the copy is deleted", async () => await writer.ReadAsync(events) is null, Timeout);
     }
 
     private async Task<JsonElement> JobAsync() => (await Nodes.Running.First().CliJson("job", "list")).Ok().Json.GetProperty("jobs").EnumerateArray().First();
@@ -121,8 +121,8 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         var example = await File.ReadAllTextAsync(ExampleTests.Example("core"));
         foreach (var hook in HookOf.Values)
         {
-            var held = $"[/bin/sh, -c, 'while [ -e {Hold}-{hook} ]; do : > {Hold}-{hook}-reached; sleep 0.05; done; exec \"$PRYVD_ARTIFACT/core\" {hook}']";
-            example = example.Replace($"[./core, {hook}]", held, StringComparison.Ordinal);
+            var blockingCommand = $"[/bin/sh, -c, 'while [ -e {BlockFile}-{hook} ]; do : > {BlockFile}-{hook}-reached; sleep 0.05; done; exec \"$PRYVD_ARTIFACT/core\" {hook}']";
+            example = example.Replace($"[./core, {hook}]", blockingCommand, StringComparison.Ordinal);
         }
 
         var file = Path.Combine(Path.GetDirectoryName(ExampleTests.Example("core"))!, $"held-{Guid.NewGuid():N}.yaml");
@@ -143,7 +143,7 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         (await Nodes.Running.First().Cli("user", "add", user, "--component", "core")).Ok();
         var writer = new EventWriter(Nodes, user);
         await writer.CreateAsync();
-        await Until.Holds("the user writes", () => Task.FromResult(writer.Count > 20), Patience);
+        await Until.Holds("the user writes", () => Task.FromResult(writer.Count > 20), Timeout);
         return writer;
     }
 

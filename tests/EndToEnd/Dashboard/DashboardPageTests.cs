@@ -18,10 +18,10 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     /// <summary>The error that the browser logs when it searches logs on n2, whose datacenter has no collector.</summary>
     private const string NoCollector = "409 (Conflict)";
 
-    private readonly List<string> _faults = [];
+    private readonly List<string> _errors = [];
 
     [BrowserFact]
-    public Task V1_who_opens_it_sees_nodes_with_what_they_run_and_who_leads() => LookAsync(async page =>
+    public Task V1_the_start_page_shows_the_nodes_their_instances_and_the_leader() => WithPageAsync(async page =>
     {
         await ShowsAsync(page, "live, n1 leads");
         await ShowsAsync(page, "2 nodes");
@@ -31,7 +31,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     });
 
     [BrowserFact]
-    public Task V1_a_change_shows_within_a_second_without_a_reload() => LookAsync(async page =>
+    public Task V1_a_change_shows_within_a_second_without_a_reload() => WithPageAsync(async page =>
     {
         await ShowsAsync(page, "talker/0");
         await page.EvaluateExpressionAsync("location.hash = 'vars'");
@@ -47,7 +47,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     });
 
     [BrowserFact]
-    public Task V1_the_keyboard_reaches_everything() => LookAsync(async page =>
+    public Task V1_the_keyboard_reaches_everything() => WithPageAsync(async page =>
     {
         await ShowsAsync(page, "talker/0");
         await page.Keyboard.PressAsync("/");
@@ -67,18 +67,18 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
 
     /// <summary>n2 serves the page, but the metrics are on n1.</summary>
     [BrowserFact]
-    public Task V1_a_typed_address_shows_a_thing_with_its_figures() => LookAsync(async page =>
+    public Task V1_a_typed_address_shows_an_item_with_its_metrics() => WithPageAsync(async page =>
     {
-        foreach (var (address, name, figures) in new[] { ("components/talker", "talker", ""), ("nodes/n1", "n1", "Memory"), ("nodes/talker/0", "talker/0", "Memory"), ("traffic/talker.example", "talker.example", "Requests") })
+        foreach (var (address, name, metric) in new[] { ("components/talker", "talker", ""), ("nodes/n1", "n1", "Memory"), ("nodes/talker/0", "talker/0", "Memory"), ("traffic/talker.example", "talker.example", "Requests") })
         {
             await page.EvaluateExpressionAsync($"location.hash = '{address}'");
             await Until.Holds($"{address} shows {name}", async () => await ReadAsync(page, "document.querySelector('#panel h2')?.textContent") == name);
-            await Until.Holds($"{address} has a picture of {figures}", async () => (await ReadAsync(page, "[...document.querySelectorAll('figure svg')].map(one => one.getAttribute('aria-label'))")).Contains(figures, StringComparison.Ordinal));
+            await Until.Holds($"{address} has a picture of {metric}", async () => (await ReadAsync(page, "[...document.querySelectorAll('figure svg')].map(one => one.getAttribute('aria-label'))")).Contains(metric, StringComparison.Ordinal));
         }
     });
 
     [BrowserFact]
-    public Task V1_no_screen_scrolls_sideways() => LookAsync(
+    public Task V1_no_screen_scrolls_sideways() => WithPageAsync(
         async page =>
         {
             foreach (var screen in new[] { Phone, new() { Width = 768, Height = 1024 }, new() { Width = 820, Height = 1180 }, new() { Width = 1024, Height = 768 } })
@@ -86,19 +86,19 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
                 await page.SetViewportAsync(screen);
                 await page.EvaluateExpressionAsync("location.hash = 'nodes'");
                 await ShowsAsync(page, "talker/0");
-                foreach (var place in new[] { "nodes", "components", "users", "traffic", "logs", "jobs", "events", "vars", "nodes/node:n2", "nodes/instance:talker%2F0", "components/component:talker" })
+                foreach (var location in new[] { "nodes", "components", "users", "traffic", "logs", "jobs", "events", "vars", "nodes/node:n2", "nodes/instance:talker%2F0", "components/component:talker" })
                 {
-                    await page.EvaluateExpressionAsync($"location.hash = '{place}'");
+                    await page.EvaluateExpressionAsync($"location.hash = '{location}'");
                     await page.EvaluateExpressionAsync("new Promise(requestAnimationFrame)");
-                    Assert.Equal($"{place} {screen.Width}", $"{place} {await ReadAsync(page, "document.documentElement.scrollWidth")}");
-                    Assert.Equal($"{place} false", $"{place} {await ReadAsync(page, "[...document.querySelectorAll('#summary div')].some(one => one.scrollWidth > one.clientWidth)")}");
+                    Assert.Equal($"{location} {screen.Width}", $"{location} {await ReadAsync(page, "document.documentElement.scrollWidth")}");
+                    Assert.Equal($"{location} false", $"{location} {await ReadAsync(page, "[...document.querySelectorAll('#summary div')].some(one => one.scrollWidth > one.clientWidth)")}");
                 }
             }
         },
         expected: NoCollector);
 
     [BrowserFact]
-    public Task V1_people_have_the_names_that_the_command_line_gives_them() => LookAsync(async page =>
+    public Task V1_actors_are_named_as_on_the_command_line() => WithPageAsync(async page =>
     {
         (await site.Leader.Cli("var", "set", "named=yes")).Ok();
         await page.EvaluateExpressionAsync("location.hash = 'events'");
@@ -108,7 +108,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     });
 
     [BrowserFact]
-    public Task V1_it_is_dark_where_the_reader_wants_it_dark() => LookAsync(async page =>
+    public Task V1_the_page_follows_the_preferred_color_scheme() => WithPageAsync(async page =>
     {
         foreach (var (scheme, isDark) in new[] { ("light", false), ("dark", true) })
         {
@@ -119,7 +119,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     });
 
     [BrowserFact]
-    public Task V1_users_are_found_by_the_beginning_of_their_name() => LookAsync(async page =>
+    public Task V1_users_are_found_by_the_beginning_of_their_name() => WithPageAsync(async page =>
     {
         (await site.Leader.Cli("user", "add", "ana@example.com", "bob", "--component", "talker")).Ok();
         await page.EvaluateExpressionAsync("location.hash = 'users'");
@@ -135,7 +135,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
 
     [BrowserFact]
     [Trait("requirement", "T3")]
-    public Task V1_host_names_show_who_serves_them_and_how_fast() => LookAsync(async page =>
+    public Task V1_host_names_show_their_instances_and_response_times() => WithPageAsync(async page =>
     {
         await page.EvaluateExpressionAsync("location.hash = 'traffic'");
         await ShowsAsync(page, "1 host name");
@@ -146,7 +146,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
 
     [BrowserFact]
     [Trait("requirement", "V3")]
-    public Task V1_collected_lines_are_found_by_their_text_and_shown_among_others() => LookAsync(
+    public Task V1_collected_lines_are_found_by_their_text_and_shown_among_others() => WithPageAsync(
         async page =>
         {
             await page.SetViewportAsync(Desktop);
@@ -168,11 +168,11 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
             await ShowsAsync(page, "/pryv.v1.Components/ApplyComponents");
             await HasOnlyTextAsync(page);
         },
-        site.Guarded);
+        site.OperatorAddress);
 
     [BrowserFact]
     [Trait("requirement", "V3")]
-    public Task V1_collected_lines_stay_in_their_datacenter() => LookAsync(
+    public Task V1_collected_lines_stay_in_their_datacenter() => WithPageAsync(
         async page =>
         {
             await page.EvaluateExpressionAsync("location.hash = 'logs'");
@@ -182,19 +182,19 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
         expected: NoCollector);
 
     [BrowserFact]
-    public Task V1_text_of_the_cluster_stays_text() => LookAsync(async page =>
+    public Task V1_text_from_the_cluster_is_never_rendered_as_markup() => WithPageAsync(async page =>
     {
         (await site.Leader.Cli("var", "set", $"hostile={DashboardSite.Hostile}")).Ok();
-        foreach (var place in new[] { "vars", "vars/var:cluster:hostile", "events", "nodes/instance:talker%2F0" })
+        foreach (var location in new[] { "vars", "vars/var:cluster:hostile", "events", "nodes/instance:talker%2F0" })
         {
-            await page.EvaluateExpressionAsync($"location.hash = '{place}'");
+            await page.EvaluateExpressionAsync($"location.hash = '{location}'");
             await ShowsAsync(page, HostileShown);
             await HasOnlyTextAsync(page);
         }
     });
 
     [BrowserFact]
-    public Task V1_without_a_leader_it_says_so_and_how_old_its_picture_is() => LookAsync(async page =>
+    public Task V1_without_a_leader_the_page_shows_a_warning_and_the_age_of_its_data() => WithPageAsync(async page =>
     {
         await ShowsAsync(page, "live, n1 leads");
         site.Leader.Pause();
@@ -214,16 +214,16 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     });
 
     [BrowserFact]
-    public async Task V1_who_may_operate_cancels_a_job_and_others_are_not_offered_it()
+    public async Task V1_only_operators_can_cancel_a_job()
     {
         var job = (await site.Leader.CliJson("node", "roll", "--run", "true", "--approve", "--detach")).Ok().Json.GetProperty("job").GetInt64();
-        await LookAsync(async page =>
+        await WithPageAsync(async page =>
         {
             await page.EvaluateExpressionAsync($"location.hash = 'jobs/job:{job}'");
             await ShowsAsync(page, "Started");
             await ShowsAsync(page, "Cancel this job", isWanted: false);
         });
-        await LookAsync(
+        await WithPageAsync(
             async page =>
             {
                 await page.EvaluateExpressionAsync($"location.hash = 'jobs/job:{job}'");
@@ -233,7 +233,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
                 await page.ClickAsync("dialog .go");
                 await ShowsAsync(page, "cancelled");
             },
-            site.Guarded);
+            site.OperatorAddress);
         Assert.Contains("by ann at 127.0.0.1 on n1: OK", string.Join('\n', site.Leader.Log.Read()), StringComparison.Ordinal);
     }
 
@@ -241,18 +241,18 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     /// Each action explains its effect and shows the equivalent command. Viewers who may not operate see no actions.
     /// </summary>
     [BrowserFact]
-    public async Task V1_who_may_operate_changes_a_component_after_its_plan_was_shown()
+    public async Task V1_an_operator_changes_a_component_after_its_plan_was_shown()
     {
         var file = site.Leader.PathOf("idle.yaml");
         await File.WriteAllTextAsync(file, "component: idle\ncommand: [sleep, infinity]\nhome: anywhere\n");
         (await site.Leader.Cli("component", "apply", file, "--yes")).Ok();
-        await LookAsync(async page =>
+        await WithPageAsync(async page =>
         {
             await page.EvaluateExpressionAsync("location.hash = 'components/idle'");
             await ShowsAsync(page, "Specification");
             Assert.Equal("0", await ReadAsync(page, "document.querySelectorAll('.actions').length"));
         });
-        await LookAsync(
+        await WithPageAsync(
             async page =>
             {
                 await page.EvaluateExpressionAsync("location.hash = 'components/idle'");
@@ -272,11 +272,11 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
                 await Until.Holds("it has a new version", async () => (await site.Leader.Cli("component", "export", "idle")).Ok().Out.Contains("1000000", StringComparison.Ordinal));
                 await Until.Holds("the versions beside it begin with that one", async () => await ReadAsync(page, "document.querySelector('#panel td')?.textContent") == "v2");
             },
-            site.Guarded);
+            site.OperatorAddress);
     }
 
     [BrowserFact]
-    public Task V1_a_failed_run_is_named_and_leads_to_its_output() => LookAsync(async page =>
+    public Task V1_a_failed_run_is_named_and_leads_to_its_output() => WithPageAsync(async page =>
     {
         var file = site.Leader.PathOf("nightly.yaml");
         await File.WriteAllTextAsync(file, "component: nightly\ncommand: [sh, -c, 'echo the disk is gone; exit 3']\nschedule: '0 3 1 1 *'\nconstraints: [{ tag: datacenter, is: a }]\n");
@@ -298,32 +298,32 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     /// <summary>
     /// Opens the page and runs a test on it, then asserts that the page contacted no other host and logged no errors.
     /// </summary>
-    /// <param name="look">The test.</param>
+    /// <param name="test">The test.</param>
     /// <param name="at">The address to open instead of that of n2.</param>
     /// <param name="expected">Part of a browser error that the test expects and that is ignored.</param>
-    private async Task LookAsync(Func<IPage, Task> look, string? at = null, string? expected = null)
+    private async Task WithPageAsync(Func<IPage, Task> test, string? at = null, string? expected = null)
     {
         var address = at ?? site.Address;
         await using var page = await site.OpenAsync();
-        page.Console += (_, said) => Note(said.Message.Type is ConsoleType.Error or ConsoleType.Warning, said.Message.Text);
-        page.PageError += (_, failure) => Note(true, failure.Message);
+        page.Console += (_, logged) => RecordError(logged.Message.Type is ConsoleType.Error or ConsoleType.Warning, logged.Message.Text);
+        page.PageError += (_, failure) => RecordError(true, failure.Message);
 
         // The browser loads its built-in images, such as the calendar icon, as data URLs.
-        page.Request += (_, asked) => Note(!asked.Request.Url.StartsWith(address, StringComparison.Ordinal) && !asked.Request.Url.StartsWith("data:", StringComparison.Ordinal), $"asked for {asked.Request.Url}");
+        page.Request += (_, sent) => RecordError(!sent.Request.Url.StartsWith(address, StringComparison.Ordinal) && !sent.Request.Url.StartsWith("data:", StringComparison.Ordinal), $"asked for {sent.Request.Url}");
         await page.AuthenticateAsync(new Credentials { Username = "ann", Password = DashboardSite.Token });
         await page.GoToAsync(address);
-        await look(page);
-        lock (_faults)
+        await test(page);
+        lock (_errors)
         {
-            Assert.DoesNotContain(_faults, fault => expected is null || !fault.Contains(expected, StringComparison.Ordinal));
+            Assert.DoesNotContain(_errors, fault => expected is null || !fault.Contains(expected, StringComparison.Ordinal));
         }
     }
 
-    private void Note(bool isFault, string what)
+    private void RecordError(bool isError, string what)
     {
-        lock (_faults)
+        lock (_errors)
         {
-            _faults.AddRange(isFault ? [what] : Array.Empty<string>());
+            _errors.AddRange(isError ? [what] : Array.Empty<string>());
         }
     }
 

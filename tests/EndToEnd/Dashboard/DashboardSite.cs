@@ -25,12 +25,12 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
 
     public Node Leader => _nodes[0];
 
-    public Node Shown => _nodes[1];
+    public Node Follower => _nodes[1];
 
     public string Address { get; private set; } = "";
 
     /// <summary>The address of the leader's dashboard, which requires TLS and a token.</summary>
-    public string Guarded { get; private set; } = "";
+    public string OperatorAddress { get; private set; } = "";
 
     public async Task InitializeAsync()
     {
@@ -50,9 +50,9 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
         await Task.WhenAll(
             Leader.StartAsync("--datacenter", "a", "--duty", "manager", "--duty", "worker", "--duty", "logs", "--http", guarded, "--http-certificate", Write("http.pem", Certificate()), "--http-token-file", Write("tokens", $"ann operate {Token}\n")),
             _nodes.Add().StartAsync("--datacenter", "b", "--http", open));
-        (await Shown.JoinAsync(Leader, await _nodes.InitAsync())).Ok();
+        (await Follower.JoinAsync(Leader, await _nodes.InitAsync())).Ok();
         await RunAsync();
-        (Address, Guarded) = ($"http://{open}/", $"https://{guarded}/");
+        (Address, OperatorAddress) = ($"http://{open}/", $"https://{guarded}/");
         _browser = await browser;
     }
 
@@ -102,8 +102,8 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
     private static string Certificate()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using var made = new CertificateRequest("CN=n1", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
-        return $"{made.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}";
+        using var certificate = new CertificateRequest("CN=n1", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        return $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}";
     }
 
     private static string FreePort()

@@ -17,11 +17,11 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
     /// <summary>
     /// Each connection to an abandoned address takes seconds to time out, and they time out one after the other.
     /// </summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [LabFact("ip", "nft")]
     [Trait("requirement", "M2")]
-    public async Task M2_two_of_three_members_get_new_addresses_at_once_and_the_cluster_goes_on()
+    public async Task M2_two_of_three_members_get_new_addresses_at_once_and_the_cluster_keeps_working()
     {
         var network = await FormAsync();
         network.Readdress(0, "10.77.0.101/24");
@@ -32,7 +32,7 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
 
     [LabFact("ip", "nft")]
     [Trait("requirement", "M2")]
-    public async Task M2_members_that_start_before_their_addresses_are_there_stay_where_they_were()
+    public async Task M2_members_that_start_before_their_addresses_are_assigned_keep_their_old_addresses()
     {
         var network = await FormAsync();
         foreach (var host in Enumerable.Range(0, 3))
@@ -122,19 +122,19 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
     [Trait("requirement", "M2")]
     [InlineData("PRYVD_ADVERTISE")]
     [InlineData("PRYVD_PEERS")]
-    public async Task M2_all_addresses_change_at_once_and_the_names_are_the_way_back(string setting)
+    public async Task M2_all_addresses_change_at_once_and_the_nodes_find_each_other_by_name(string setting)
     {
         var network = Own(new LabNetwork(3));
         var hosts = Path.GetTempFileName();
         try
         {
-            await NameAsync(hosts, "10.77.0.");
-            await Nodes.FormAsync([.. network.Habitats.Select((habitat, host) => InNames(habitat, hosts) with
+            await WriteHostsFileAsync(hosts, "10.77.0.");
+            await Nodes.FormAsync([.. network.Habitats.Select((habitat, host) => WithHostsFile(habitat, hosts) with
             {
                 Environment = new Dictionary<string, string> { [setting] = setting == "PRYVD_PEERS" ? "n1.test,n2.test,n3.test" : $"n{host + 1}.test" },
             })]);
             Enumerable.Range(0, 3).ToList().ForEach(host => network.Readdress(host, $"10.77.0.{host + 101}/24"));
-            await NameAsync(hosts, "10.77.0.10");
+            await WriteHostsFileAsync(hosts, "10.77.0.10");
 
             await ReadyAtAsync([.. Enumerable.Range(1, 3).Select(host => setting == "PRYVD_PEERS" ? $"10.77.0.{host + 100}" : $"n{host}.test")]);
         }
@@ -157,7 +157,7 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
         try
         {
             await File.WriteAllTextAsync(hosts, "127.0.0.1 localhost\n127.0.1.1 n1.test\n");
-            var habitat = InNames(network.Habitats[0], hosts);
+            var habitat = WithHostsFile(network.Habitats[0], hosts);
             var node = Nodes.Add(habitat: habitat with { Environment = new Dictionary<string, string> { ["PRYVD_ADVERTISE"] = "n1.test" } });
             await node.StartAsync();
             await Nodes.InitAsync();
@@ -172,7 +172,7 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
             Assert.True(Answers("10.77.0.1"), "the other host cannot reach it");
 
             network.Readdress(0, "10.77.0.101/24");
-            await Until.Holds("it is reached at the new address", () => Task.FromResult(Answers("10.77.0.101")), Patience);
+            await Until.Holds("it is reached at the new address", () => Task.FromResult(Answers("10.77.0.101")), Timeout);
         }
         finally
         {
@@ -184,13 +184,13 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>Returns an environment in which the given file replaces /etc/hosts.</summary>
-    private static Habitat InNames(Habitat habitat, string hosts) => habitat with
+    private static Habitat WithHostsFile(Habitat habitat, string hosts) => habitat with
     {
         Bound = Everywhere,
-        Entrance = [.. habitat.Entrance, "unshare", "--mount", "sh", "-c", $"mount --bind {hosts} /etc/hosts && exec \"$0\" \"$@\""],
+        CommandPrefix = [.. habitat.CommandPrefix, "unshare", "--mount", "sh", "-c", $"mount --bind {hosts} /etc/hosts && exec \"$0\" \"$@\""],
     };
 
-    private static Task NameAsync(string hosts, string start) =>
+    private static Task WriteHostsFileAsync(string hosts, string start) =>
         File.WriteAllLinesAsync(hosts, Enumerable.Range(1, 3).Select(host => $"{start}{host} n{host}.test").Prepend("127.0.0.1 localhost"));
 
     private async Task<LabNetwork> FormAsync()
@@ -204,11 +204,11 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
     {
         await Until.Holds($"all are ready at {string.Join(", ", hosts)}", async () =>
         {
-            var seen = await Task.WhenAll(Nodes.Nodes.Select(node => node.TryStatusAsync()));
-            return seen.All(status => status is { Quorum: true }
+            var statuses = await Task.WhenAll(Nodes.Nodes.Select(node => node.TryStatusAsync()));
+            return statuses.All(status => status is { Quorum: true }
                 && status.Members.All(member => member is { State: "ready", Role: "voter" })
                 && status.Members.Select(member => member.Address).Order(StringComparer.Ordinal).SequenceEqual(hosts.Select(host => $"{host}:7411").Order(StringComparer.Ordinal)));
-        }, Patience);
+        }, Timeout);
         await WriteAsync(Nodes[0]);
         await Nodes.SameDigestAsync();
     }

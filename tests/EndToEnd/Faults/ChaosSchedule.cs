@@ -6,10 +6,10 @@ namespace EndToEnd.Faults;
 /// <summary>
 /// Injects a seeded sequence of faults into daemons in network namespaces. A machine has at most one fault of its own at a time.
 /// </summary>
-internal sealed class ChaosSchedule(int seed, IReadOnlyList<Node> nodes, LabNetwork network, Action<string> tell)
+internal sealed class ChaosSchedule(int seed, IReadOnlyList<Node> nodes, LabNetwork network, Action<string> log)
 {
-    private static readonly TimeSpan LongestFault = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan LongestCalm = TimeSpan.FromMilliseconds(700);
+    private static readonly TimeSpan MaxFaultDuration = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxCalmDuration = TimeSpan.FromMilliseconds(700);
 
     private readonly Random _random = new(seed);
     private readonly HashSet<int> _frozen = [];
@@ -22,20 +22,20 @@ internal sealed class ChaosSchedule(int seed, IReadOnlyList<Node> nodes, LabNetw
         using var end = new CancellationTokenSource(time);
         while (!end.IsCancellationRequested)
         {
-            Break(_random.Next(nodes.Count));
-            await WaitAsync(LongestFault, end.Token);
+            InjectFault(_random.Next(nodes.Count));
+            await WaitAsync(MaxFaultDuration, end.Token);
             if (_random.Next(3) > 0)
             {
-                await MendAsync();
-                await WaitAsync(LongestCalm, end.Token);
+                await RepairAsync();
+                await WaitAsync(MaxCalmDuration, end.Token);
             }
         }
 
-        await MendAsync();
+        await RepairAsync();
     }
 
     /// <summary>Heals the network, resumes all paused processes and restarts all stopped daemons.</summary>
-    public async Task MendAsync()
+    public async Task RepairAsync()
     {
         network.Heal();
         foreach (var node in Enumerable.Range(0, nodes.Count))
@@ -50,17 +50,17 @@ internal sealed class ChaosSchedule(int seed, IReadOnlyList<Node> nodes, LabNetw
         await Task.WhenAll(nodes.Where(n => !n.IsRunning).Select(n => n.StartAsync()));
     }
 
-    private void Break(int node)
+    private void InjectFault(int node)
     {
         var fault = _random.Next(7);
-        tell($"fault {fault} at {nodes[node].Name}");
+        log($"fault {fault} at {nodes[node].Name}");
         switch (fault)
         {
             case 0 or 1: Kill(node); break;
             case 2: Freeze(node); break;
             case 3: network.Isolate(node); break;
             case 4: network.Cut(node, Other(node)); break;
-            case 5: network.PlugOut(node); break;
+            case 5: network.Unplug(node); break;
             default: Enumerable.Range(0, nodes.Count).Where(_ => _random.Next(2) == 0).ToList().ForEach(Kill); break;
         }
     }
@@ -87,9 +87,9 @@ internal sealed class ChaosSchedule(int seed, IReadOnlyList<Node> nodes, LabNetw
     /// <summary>
     /// Waits for a duration drawn from the seed. The delay is part of the schedule, not a wait for a condition.
     /// </summary>
-    private async Task WaitAsync(TimeSpan longest, CancellationToken end)
+    private async Task WaitAsync(TimeSpan maxDuration, CancellationToken end)
     {
-        var time = longest * _random.NextDouble();
+        var time = maxDuration * _random.NextDouble();
         await Task.Delay(time, end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -17,7 +17,7 @@ public sealed class ChaosTests(ITestOutputHelper output) : ClusterTest(output)
     private static readonly TimeSpan Time = TimeSpan.FromMinutes(double.Parse(Setting("CHAOS_MINUTES", "0.5"), CultureInfo.InvariantCulture));
 
     [LabFact("ip", "nft")]
-    public async Task Whatever_happens_no_client_sees_what_cannot_be_and_in_the_end_all_is_well()
+    public async Task Under_random_faults_operations_stay_linearizable_and_the_cluster_recovers()
     {
         var count = new Random(Seed).Next(2) == 0 ? 3 : 5;
         Output.WriteLine($"seed {Seed}, {count} nodes, {Time.TotalMinutes} minutes");
@@ -33,16 +33,16 @@ public sealed class ChaosTests(ITestOutputHelper output) : ClusterTest(output)
         }
         finally
         {
-            await chaos.MendAsync();
+            await chaos.RepairAsync();
         }
 
         Measured("mended to all ready again", await Nodes.VotersAsync(count));
         await recorder.MoreWritesAsync(50);
-        await recorder.JudgeAsync();
+        await recorder.VerifyAsync();
         await Nodes.SameDigestAsync();
         Output.WriteLine(recorder.Summary());
     }
 
-    private static string Setting(string name, string otherwise) =>
-        Environment.GetEnvironmentVariable(name) is { Length: > 0 } set ? set : otherwise;
+    private static string Setting(string name, string defaultValue) =>
+        Environment.GetEnvironmentVariable(name) is { Length: > 0 } set ? set : defaultValue;
 }

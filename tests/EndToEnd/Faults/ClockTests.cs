@@ -17,24 +17,24 @@ public sealed class ClockTests(ITestOutputHelper output) : ClusterTest(output)
     [LabTheory(LabClock.Library)]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Invariant_4_a_clock_that_jumps_costs_no_election_no_stale_read_and_no_order_of_events(bool ofTheLeader)
+    public async Task Invariant_4_a_clock_jump_causes_no_election_no_stale_read_and_no_reordered_events(bool onLeader)
     {
         var clock = Own(new LabClock());
         await Nodes.FormAsync(clock.Habitat, Habitat.Plain, Habitat.Plain);
-        await PatientElectionsAsync();
-        var leader = await LeadingAsync(ofTheLeader ? Nodes[0] : Nodes[1]);
+        await RaiseElectionTimeoutAsync();
+        var leader = await MakeLeaderAsync(onLeader ? Nodes[0] : Nodes[1]);
         var term = (await leader.StatusAsync()).Term;
         await using var recorder = new Recorder(Nodes.Nodes);
         foreach (var offset in new[] { Hour, -Hour, TimeSpan.Zero })
         {
             await recorder.MoreWritesAsync(100);
             clock.Set(offset);
-            await SeesAsync(Nodes[0], offset);
+            await WaitForClockOffsetAsync(Nodes[0], offset);
         }
 
         await recorder.MoreWritesAsync(100);
         Assert.Equal((term, leader.Name), ((await leader.StatusAsync()).Term, (await leader.StatusAsync()).Leader));
-        await recorder.JudgeAsync();
+        await recorder.VerifyAsync();
         await Nodes.SameDigestAsync();
         await EventsAreInOrderAsync(leader);
         Output.WriteLine(recorder.Summary());
@@ -44,7 +44,7 @@ public sealed class ClockTests(ITestOutputHelper output) : ClusterTest(output)
     [LabTheory(LabClock.Library)]
     [InlineData(1)]
     [InlineData(-1)]
-    public async Task G6_a_node_joins_a_leader_whose_clock_is_an_hour_off_or_is_told_of_the_clocks(int hours)
+    public async Task G6_a_node_joins_a_leader_whose_clock_is_an_hour_off_or_gets_an_error_about_the_clocks(int hours)
     {
         var clock = Own(new LabClock());
         clock.Set(Hour * hours);
@@ -67,14 +67,14 @@ public sealed class ClockTests(ITestOutputHelper output) : ClusterTest(output)
     /// Raises the election timeout so that a busy machine causes no election. A dependence on the wall clock still would, because
     /// the jump is an hour.
     /// </summary>
-    private async Task PatientElectionsAsync()
+    private async Task RaiseElectionTimeoutAsync()
     {
         (await Nodes[0].Cli("var", "set", "pryvd.raft.election_ms=3000", "pryvd.raft.heartbeat_ms=100")).Ok();
         await Until.Holds("all have the new timing", async () =>
             (await Task.WhenAll(Nodes.Nodes.Select(n => n.StatusAsync()))).All(s => s.Timing.ElectionMinMs == 3000));
     }
 
-    private async Task<Node> LeadingAsync(Node node)
+    private async Task<Node> MakeLeaderAsync(Node node)
     {
         var leader = await Nodes.LeaderAsync();
         if (leader != node)
@@ -87,16 +87,16 @@ public sealed class ClockTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>Waits until the timestamps in the node's log show the clock offset.</summary>
-    private static Task SeesAsync(Node node, TimeSpan offset) => Until.Holds($"{node.Name} sees its clock {offset} off", () =>
+    private static Task WaitForClockOffsetAsync(Node node, TimeSpan offset) => Until.Holds($"{node.Name} sees its clock {offset} off", () =>
     {
         var shown = node.Log.Read().Select(line => line.Split(' ')[0]).LastOrDefault(word => TimeSpan.TryParse(word, CultureInfo.InvariantCulture, out _));
-        var away = (DateTime.UtcNow + offset).TimeOfDay - TimeSpan.Parse(shown ?? "0", CultureInfo.InvariantCulture);
-        return Task.FromResult(Math.Abs(away.TotalMinutes) < 5);
+        var difference = (DateTime.UtcNow + offset).TimeOfDay - TimeSpan.Parse(shown ?? "0", CultureInfo.InvariantCulture);
+        return Task.FromResult(Math.Abs(difference.TotalMinutes) < 5);
     });
 
     private static async Task EventsAreInOrderAsync(Node node)
     {
-        var reply = await node.Events.ListEventsAsync(new ListEventsRequest { Limit = 1000 }, deadline: DateTime.UtcNow + Until.Patience);
+        var reply = await node.Events.ListEventsAsync(new ListEventsRequest { Limit = 1000 }, deadline: DateTime.UtcNow + Until.DefaultTimeout);
         var times = reply.Events.OrderBy(e => e.Index).Select(e => e.TimeMs).ToList();
         Assert.True(times.Count > 100);
         Assert.Equal(times.Order(), times);

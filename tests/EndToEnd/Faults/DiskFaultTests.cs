@@ -26,16 +26,16 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
     [InlineData(1, false)]
     [InlineData(3, false)]
     [InlineData(0, true)]
-    public async Task M14_a_node_whose_disk_is_full_goes_on_says_so_and_is_well_when_there_is_room(int number, bool ofFiles)
+    public async Task M14_a_node_whose_disk_is_full_keeps_running_reports_it_and_recovers_when_space_is_freed(int number, bool outOfInodes)
     {
-        var disk = Own(new LabDisk(160, ofFiles ? 1_000 : 0));
+        var disk = Own(new LabDisk(160, outOfInodes ? 1_000 : 0));
         await Nodes.FormAsync([.. Enumerable.Range(0, 3).Select(i => i == number ? disk.Habitat : Habitat.Plain)]);
         var observer = Nodes.Add(habitat: number == 3 ? disk.Habitat : Habitat.Plain);
         await observer.StartAsync();
         (await observer.JoinAsync(Nodes[0], await TestCluster.TokenAsync(Nodes[0], "--role", "observer"))).Ok();
         var full = Nodes[number];
-        await using var writers = await WritersBesideAsync(full);
-        if (ofFiles)
+        await using var writers = await StartWritersOnOthersAsync(full);
+        if (outOfInodes)
         {
             disk.LeaveInodes(0);
         }
@@ -63,62 +63,62 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
         await full.TerminateAsync();
         await full.StartAsync();
         await writers.MoreAsync(300);
-        var said = (await Nodes.Others(full).First().Cli("status")).Out;
-        Assert.DoesNotContain("dead", said, StringComparison.Ordinal);
+        var status = (await Nodes.Others(full).First().Cli("status")).Out;
+        Assert.DoesNotContain("dead", status, StringComparison.Ordinal);
 
-        disk.MakeRoom();
+        disk.FreeSpace();
         await Until.Holds("status no longer mentions the disk", async () => !(await full.Cli("status")).Out.Contains("disk of", StringComparison.Ordinal));
         await writers.StopAsync();
         await Nodes.SameDigestAsync();
-        await writers.HoldOnAsync(full);
+        await writers.VerifyOnAsync(full);
     }
 
     [LabFact("gcc")]
-    public async Task M14_a_leader_whose_disk_is_slow_makes_way_and_says_why()
+    public async Task M14_a_leader_whose_disk_is_slow_hands_over_and_reports_why()
     {
         var flushes = Own(new FailingFlushes());
         await Nodes.FormAsync(flushes.Habitat, Habitat.Plain, Habitat.Plain);
-        await using var writers = await WritersBesideAsync(Nodes[0]);
+        await using var writers = await StartWritersOnOthersAsync(Nodes[0]);
         flushes.Slow("/log/");
         await Until.Holds("another node leads", async () => await Nodes.LeaderAsync() != Nodes[0]);
         await Until.Holds("another node says why", async () => (await Nodes[1].Cli("status")).Out.Contains($"disk of {Nodes[0].Name} is slow", StringComparison.Ordinal));
         await writers.MoreAsync(300);
 
-        flushes.Mend();
+        flushes.Repair();
         await CaughtUpAsync(Nodes[0], writers);
     }
 
     [LabTheory("gcc")]
     [InlineData("/log/", "Input/output error")]
     [InlineData("/state-", "state-")]
-    public async Task Invariant_3_a_leader_whose_flush_fails_stops_and_comes_back_when_the_disk_is_mended(string files, string says)
+    public async Task Invariant_3_a_leader_whose_flush_fails_stops_and_comes_back_when_the_disk_is_repaired(string files, string expectedTexts)
     {
         var flushes = Own(new FailingFlushes());
         await Nodes.FormAsync(flushes.Habitat, Habitat.Plain, Habitat.Plain);
-        await using var writers = await WritersBesideAsync(Nodes[0]);
+        await using var writers = await StartWritersOnOthersAsync(Nodes[0]);
         flushes.Fail(files);
         await WriteMuchAsync(through: Nodes[1], until: () => Nodes[0].HasCrashed);
-        await StopsAsync(Nodes[0], says);
+        await StopsAsync(Nodes[0], expectedTexts);
         await writers.MoreAsync(300);
 
-        flushes.Mend();
+        flushes.Repair();
         await CatchesUpAsync(Nodes[0], writers);
     }
 
     /// <summary>Flushes neither fail nor return. If the node kept leading, no write would ever be answered.</summary>
     [LabFact("gcc")]
-    public async Task Invariant_3_a_leader_whose_disk_hangs_makes_way_and_catches_up_when_it_is_back()
+    public async Task Invariant_3_a_leader_whose_disk_hangs_is_replaced_and_catches_up_when_the_disk_recovers()
     {
         var flushes = Own(new FailingFlushes());
         await Nodes.FormAsync(flushes.Habitat, Habitat.Plain, Habitat.Plain);
-        await using var writers = await WritersBesideAsync(Nodes[0]);
+        await using var writers = await StartWritersOnOthersAsync(Nodes[0]);
         Assert.Equal(Nodes[0], await Nodes.LeaderAsync());
         flushes.Hang("/log/");
         Measured("disk hangs to another leader", await Until.Holds(
             "another node leads", async () => await Nodes.LeaderAsync() != Nodes[0]));
         await writers.MoreAsync(300);
 
-        flushes.Mend();
+        flushes.Repair();
         await CaughtUpAsync(Nodes[0], writers);
     }
 
@@ -126,7 +126,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
     public async Task Invariant_3_a_bit_that_flipped_in_the_log_is_reported_and_a_wiped_log_comes_back_from_the_peers()
     {
         await Nodes.FormThreeAsync();
-        await using var writers = await WritersBesideAsync(Nodes[0]);
+        await using var writers = await StartWritersOnOthersAsync(Nodes[0]);
         await Nodes[0].TerminateAsync();
         var segment = Directory.GetFiles(Path.Combine(Nodes[0].DataDir, "log")).Order(StringComparer.Ordinal).First();
         Flip(segment, 9_000);
@@ -143,7 +143,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
     {
         await Nodes.FormThreeAsync();
         (await Nodes[1].Cli("var", "set", $"needle={Needle}")).Ok();
-        await using var writers = await WritersBesideAsync(Nodes[0]);
+        await using var writers = await StartWritersOnOthersAsync(Nodes[0]);
         await Nodes[0].TerminateAsync();
         var database = Path.Combine(Nodes[0].DataDir, File.ReadAllText(Path.Combine(Nodes[0].DataDir, "CURRENT")).Trim());
         Flip(database, Find(database, Needle));
@@ -163,7 +163,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
         {
             try
             {
-                await through.Vars.SetVarsAsync(request, deadline: DateTime.UtcNow + Until.Patience);
+                await through.Vars.SetVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout);
             }
             catch (RpcException) when (until())
             {
@@ -172,7 +172,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
         }
     }
 
-    private async Task<Writers> WritersBesideAsync(Node node)
+    private async Task<Writers> StartWritersOnOthersAsync(Node node)
     {
         var writers = new Writers(16, [.. Nodes.Others(node)]);
         await writers.MoreAsync(300);
@@ -180,12 +180,12 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
     }
 
     /// <summary>Asserts that the daemon exits with code 1 and logs a fatal error that contains the texts.</summary>
-    private async Task StopsAsync(Node node, params string[] says)
+    private async Task StopsAsync(Node node, params string[] expectedTexts)
     {
-        Assert.Equal(1, await node.EndsAsync());
+        Assert.Equal(1, await node.WaitForExitAsync());
         var fatal = node.Log.Read().LastOrDefault(line => line.Contains(" fatal ", StringComparison.Ordinal)) ?? "nothing fatal";
         Output.WriteLine($"{node.Name} said: {fatal}");
-        Assert.All(says, text => Assert.Contains(text, fatal, StringComparison.OrdinalIgnoreCase));
+        Assert.All(expectedTexts, text => Assert.Contains(text, fatal, StringComparison.OrdinalIgnoreCase));
     }
 
     private async Task CatchesUpAsync(Node node, Writers writers)
@@ -199,7 +199,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
         Measured("mended to all ready again", await Nodes.VotersAsync(3));
         await writers.StopAsync();
         await Nodes.SameDigestAsync();
-        await writers.HoldOnAsync(node);
+        await writers.VerifyOnAsync(node);
     }
 
     private static void Flip(string path, long offset)

@@ -13,21 +13,21 @@ namespace EndToEnd.Faults;
 public sealed class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [LabFact("ip", "nft")]
-    public Task M7_the_leader_is_cut_off_both_ways() => UnderAsync(async (network, leader) =>
+    public Task M7_the_leader_is_cut_off_both_ways() => RunWithFaultAsync(async (network, leader) =>
     {
         network.Isolate(leader);
         await AnotherLeadsAsync(leader);
     });
 
     [LabFact("ip", "nft")]
-    public Task M7_the_leader_is_heard_but_hears_nobody() => UnderAsync(async (network, leader) =>
+    public Task M7_the_leader_can_send_but_not_receive() => RunWithFaultAsync(async (network, leader) =>
     {
         network.OthersThan(leader).ToList().ForEach(other => network.Cut(other, leader));
         await AnotherLeadsAsync(leader);
     });
 
     [LabFact("ip", "nft")]
-    public Task M7_the_leader_hears_all_but_nobody_hears_it() => UnderAsync(async (network, leader) =>
+    public Task M7_the_leader_can_receive_but_not_send() => RunWithFaultAsync(async (network, leader) =>
     {
         network.OthersThan(leader).ToList().ForEach(other => network.Cut(leader, other));
         await AnotherLeadsAsync(leader);
@@ -38,18 +38,18 @@ public sealed class PartitionTests(ITestOutputHelper output) : ClusterTest(outpu
     /// continue.
     /// </summary>
     [LabFact("ip", "nft")]
-    public Task M7_one_node_sees_two_that_do_not_see_each_other() => UnderAsync(async (network, leader) =>
+    public Task M7_one_node_sees_two_that_do_not_see_each_other() => RunWithFaultAsync(async (network, leader) =>
     {
         network.CutBoth(leader, network.OthersThan(leader).First());
         await RecordedAsync(150);
     });
 
     [LabFact("ip", "nft")]
-    public Task M7_links_that_flap() => UnderAsync(async (network, _) =>
+    public Task M7_links_that_flap() => RunWithFaultAsync(async (network, _) =>
     {
         for (var round = 0; round < 6; round++)
         {
-            network.PlugOut(round % 3);
+            network.Unplug(round % 3);
             await RecordedAsync(15);
             network.PlugIn(round % 3);
         }
@@ -61,7 +61,7 @@ public sealed class PartitionTests(ITestOutputHelper output) : ClusterTest(outpu
     /// Starts three nodes with clients on each, injects the fault and heals it. The cluster must then recover, and the clients'
     /// history must be linearizable.
     /// </summary>
-    private async Task UnderAsync(Func<LabNetwork, int, Task> fault)
+    private async Task RunWithFaultAsync(Func<LabNetwork, int, Task> fault)
     {
         var network = Own(new LabNetwork(3));
         await Nodes.FormAsync(network.Habitats);
@@ -73,7 +73,7 @@ public sealed class PartitionTests(ITestOutputHelper output) : ClusterTest(outpu
         network.Heal();
         Measured("healed to all ready again", await Nodes.VotersAsync(3));
         await RecordedAsync(60);
-        await recorder.JudgeAsync();
+        await recorder.VerifyAsync();
         await Nodes.SameDigestAsync();
         Output.WriteLine(recorder.Summary());
     }

@@ -15,7 +15,7 @@ public sealed class PowerCutTests(ITestOutputHelper output) : ClusterTest(output
 
     /// <summary>There is no other node to recover from, so the disk alone must keep the writes.</summary>
     [LabFact("mkfs.ext4", "mount", "sqlite3")]
-    public async Task M3_a_node_alone_loses_its_power_again_and_again()
+    public async Task M3_a_single_node_loses_power_repeatedly()
     {
         var disk = Own(new LabDisk(DiskMegabytes));
         await Nodes.FormAsync(disk.Habitat);
@@ -67,7 +67,7 @@ public sealed class PowerCutTests(ITestOutputHelper output) : ClusterTest(output
             Signals.Send(node.ProcessId, Signals.Stop);
         }
 
-        await Until.Holds("the daemons stand still", () => Task.FromResult(machines.All(machine => StandsStill(machine.Node.ProcessId))));
+        await Until.Holds("the daemons stand still", () => Task.FromResult(machines.All(machine => IsStopped(machine.Node.ProcessId))));
         foreach (var (_, disk) in machines)
         {
             disk.CutPower();
@@ -75,7 +75,7 @@ public sealed class PowerCutTests(ITestOutputHelper output) : ClusterTest(output
 
         foreach (var (node, disk) in machines)
         {
-            node.MakeSureItIsDead();
+            node.KillIfRunning();
             disk.Restart();
         }
 
@@ -85,7 +85,7 @@ public sealed class PowerCutTests(ITestOutputHelper output) : ClusterTest(output
     /// <summary>
     /// Returns true if no thread is running or runnable. A thread that is waiting for the disk stops before it continues.
     /// </summary>
-    private static bool StandsStill(int process) => Directory.GetDirectories($"/proc/{process}/task")
+    private static bool IsStopped(int process) => Directory.GetDirectories($"/proc/{process}/task")
         .All(thread => File.ReadAllText(Path.Combine(thread, "stat")).Split(") ")[^1][0] is 'T' or 'D' or 't');
 
     private async Task SettledAsync(Writers writers, params LabDisk[] disks)
@@ -96,7 +96,7 @@ public sealed class PowerCutTests(ITestOutputHelper output) : ClusterTest(output
         await Nodes.SameDigestAsync();
         foreach (var node in Nodes.Nodes)
         {
-            await writers.HoldOnAsync(node);
+            await writers.VerifyOnAsync(node);
         }
 
         Assert.All(disks, disk => RequireIntact(Path.Combine(disk.Mount, "data")));

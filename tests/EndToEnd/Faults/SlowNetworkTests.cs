@@ -10,7 +10,7 @@ namespace EndToEnd.Faults;
 [Trait("Category", "Faults")]
 public sealed class SlowNetworkTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private static readonly TimeSpan Calm = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ObservationTime = TimeSpan.FromSeconds(20);
 
     [LabFact("ip", "python3", "/dev/net/tun")]
     public async Task M9_the_default_timing_is_warned_of_and_the_recommended_one_keeps_the_leader()
@@ -18,7 +18,7 @@ public sealed class SlowNetworkTests(ITestOutputHelper output) : ClusterTest(out
         var network = Own(new SlowNetwork(3, "1-3=30", "2-3=30"));
         await Nodes.FormAsync(network.Habitats);
         await using var writers = new Writers(2, Nodes[0], Nodes[2]);
-        var recommended = await WarnedAsync();
+        var recommended = await WaitForTimingWarningAsync();
         (await Nodes[0].Cli("var", "set", Text("pryvd.raft.election_ms", recommended), Text("pryvd.raft.heartbeat_ms", recommended / 10))).Ok();
         await Until.Holds("the new timing is in force and warned of no more", async () =>
             (await (await Nodes.LeaderAsync()).StatusAsync()) is var status && status.Timing.ElectionMinMs >= recommended && Warning(status.Notices) is null);
@@ -29,18 +29,18 @@ public sealed class SlowNetworkTests(ITestOutputHelper output) : ClusterTest(out
         await Until.Holds("20 s have passed", async () =>
         {
             Assert.Equal(term, (await Nodes[2].StatusAsync()).Term);
-            return Stopwatch.GetElapsedTime(since) > Calm;
+            return Stopwatch.GetElapsedTime(since) > ObservationTime;
         });
         Assert.Equal(leader, await Nodes.LeaderAsync());
         Output.WriteLine($"{writers.Acknowledged} writes acknowledged, recommended {recommended} ms");
         await writers.StopAsync();
-        await writers.HoldOnAsync(Nodes[2]);
+        await writers.VerifyOnAsync(Nodes[2]);
     }
 
     /// <summary>
     /// Waits until the leader has measured the latency and warns, and returns the election timeout that it recommends.
     /// </summary>
-    private async Task<int> WarnedAsync()
+    private async Task<int> WaitForTimingWarningAsync()
     {
         var recommended = 0;
         await Until.Holds("the leader warns of its timing", async () =>

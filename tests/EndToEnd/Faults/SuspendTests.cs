@@ -12,7 +12,7 @@ namespace EndToEnd.Faults;
 [Trait("Category", "Faults")]
 public sealed class SuspendTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private const int Questions = 16;
+    private const int Reads = 16;
 
     /// <summary>
     /// The leader stays suspended for SUSPEND_SECONDS (for example 60), and at least until the other nodes accept writes without
@@ -22,7 +22,7 @@ public sealed class SuspendTests(ITestOutputHelper output) : ClusterTest(output)
         int.Parse(Environment.GetEnvironmentVariable("SUSPEND_SECONDS") ?? "2", CultureInfo.InvariantCulture));
 
     [Fact]
-    public async Task M7_an_old_leader_that_wakes_answers_what_it_was_asked_in_its_sleep_with_what_was_written_meanwhile_or_not_at_all()
+    public async Task M7_a_suspended_leader_that_resumes_answers_pending_reads_with_the_latest_value_or_not_at_all()
     {
         await Nodes.FormThreeAsync();
         var old = await Nodes.LeaderAsync();
@@ -34,9 +34,9 @@ public sealed class SuspendTests(ITestOutputHelper output) : ClusterTest(output)
         var asleep = Stopwatch.GetTimestamp();
         old.Pause();
         await recorder.MoreWritesAsync(100);
-        await Until.Holds("it has slept long enough", () => Task.FromResult(Stopwatch.GetElapsedTime(asleep) > Sleep), Sleep + Until.Patience);
+        await Until.Holds("it has slept long enough", () => Task.FromResult(Stopwatch.GetElapsedTime(asleep) > Sleep), Sleep + Until.DefaultTimeout);
         (await others[0].Cli("var", "set", "asked=2")).Ok();
-        var answers = Enumerable.Range(0, Questions).Select(_ => AskAsync(old)).ToList();
+        var answers = Enumerable.Range(0, Reads).Select(_ => ReadAsync(old)).ToList();
         old.Resume();
         var woken = Stopwatch.GetTimestamp();
         Assert.All(await Task.WhenAll(answers), answer => Assert.True(answer is null or "2", $"it answered {answer}"));
@@ -44,17 +44,17 @@ public sealed class SuspendTests(ITestOutputHelper output) : ClusterTest(output)
         await Until.Holds("it follows", async () => await old.TryStatusAsync() is { Quorum: true } status && status.Leader != old.Name);
         Measured("awake to following", Stopwatch.GetElapsedTime(woken));
         await recorder.MoreWritesAsync(50);
-        await recorder.JudgeAsync();
+        await recorder.VerifyAsync();
         await Nodes.SameDigestAsync();
         Output.WriteLine(recorder.Summary());
     }
 
-    private static async Task<string?> AskAsync(EndToEnd.Harness.Node node)
+    private static async Task<string?> ReadAsync(EndToEnd.Harness.Node node)
     {
         try
         {
             var request = new GetVarRequest { Scope = "cluster", Key = "asked", Mode = new ReadMode() };
-            return (await node.Vars.GetVarAsync(request, deadline: DateTime.UtcNow + Until.Patience)).Var.Json;
+            return (await node.Vars.GetVarAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout)).Var.Json;
         }
         catch (RpcException)
         {

@@ -36,7 +36,7 @@ public sealed class WrongClockTests(ITestOutputHelper output) : ClusterTest(outp
     [LabTheory(LabClock.Library)]
     [InlineData(400)]
     [InlineData(-3650)]
-    public async Task Invariant_12_a_cluster_that_was_made_by_a_wrong_clock_takes_nodes_in_once_the_clock_is_right(int days)
+    public async Task Invariant_12_a_cluster_that_was_created_with_a_wrong_clock_admits_nodes_once_the_clock_is_right(int days)
     {
         var clock = Own(new LabClock());
         clock.Set(TimeSpan.FromDays(days));
@@ -94,7 +94,7 @@ public sealed class WrongClockTests(ITestOutputHelper output) : ClusterTest(outp
 
     private async Task<List<Event>> EventsAsync()
     {
-        var reply = await Nodes[0].Events.ListEventsAsync(new ListEventsRequest { Limit = 1_000 }, deadline: DateTime.UtcNow + Until.Patience);
+        var reply = await Nodes[0].Events.ListEventsAsync(new ListEventsRequest { Limit = 1_000 }, deadline: DateTime.UtcNow + Until.DefaultTimeout);
         return [.. reply.Events.OrderBy(item => item.Index)];
     }
 

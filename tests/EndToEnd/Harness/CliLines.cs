@@ -13,8 +13,8 @@ public sealed class CliLines : IDisposable
     {
         _process = PryvdProgram.Start([.. arguments, "--socket", node.Socket]);
         Orphans.Adopt(_process);
-        _process.OutputDataReceived += (_, line) => Take(line.Data);
-        _process.ErrorDataReceived += (_, line) => Take(line.Data);
+        _process.OutputDataReceived += (_, line) => AddLine(line.Data);
+        _process.ErrorDataReceived += (_, line) => AddLine(line.Data);
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
     }
@@ -31,7 +31,7 @@ public sealed class CliLines : IDisposable
         }
     }
 
-    public bool HasEnded => _process.HasExited;
+    public bool HasExited => _process.HasExited;
 
     public void Dispose()
     {
@@ -43,7 +43,7 @@ public sealed class CliLines : IDisposable
         _process.Dispose();
     }
 
-    private void Take(string? line)
+    private void AddLine(string? line)
     {
         if (line is not null)
         {

@@ -9,14 +9,14 @@ public sealed class CliWatch : IDisposable
     private readonly Process _process;
     private readonly Lock _gate = new();
     private readonly List<string> _positions = [];
-    private readonly List<string> _notes = [];
+    private readonly List<string> _errorLines = [];
 
     public CliWatch(Node node, string since)
     {
         _process = PryvdProgram.Start(["event", "watch", "--since", since, "-o", "json", "--socket", node.Socket]);
         Orphans.Adopt(_process);
-        _process.OutputDataReceived += (_, line) => Take(line.Data);
-        _process.ErrorDataReceived += (_, line) => Note(line.Data);
+        _process.OutputDataReceived += (_, line) => AddEvent(line.Data);
+        _process.ErrorDataReceived += (_, line) => AddErrorLine(line.Data);
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
     }
@@ -40,7 +40,7 @@ public sealed class CliWatch : IDisposable
         lock (_gate)
         {
             var state = _process.HasExited ? $"exited with code {_process.ExitCode}" : "runs";
-            return $"the watch of process {_process.Id} {state} after {_positions.Count} events, the last {_positions.LastOrDefault()}; it said: {string.Join(" | ", _notes)}";
+            return $"the watch of process {_process.Id} {state} after {_positions.Count} events, the last {_positions.LastOrDefault()}; it said: {string.Join(" | ", _errorLines)}";
         }
     }
 
@@ -48,8 +48,8 @@ public sealed class CliWatch : IDisposable
     public async Task<int> InterruptAsync()
     {
         Signals.Send(_process, Signals.Interrupt);
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        await _process.WaitForExitAsync(patience.Token);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        await _process.WaitForExitAsync(timeout.Token);
         return _process.ExitCode;
     }
 
@@ -63,18 +63,18 @@ public sealed class CliWatch : IDisposable
         _process.Dispose();
     }
 
-    private void Note(string? line)
+    private void AddErrorLine(string? line)
     {
         if (line is not null)
         {
             lock (_gate)
             {
-                _notes.Add(line);
+                _errorLines.Add(line);
             }
         }
     }
 
-    private void Take(string? line)
+    private void AddEvent(string? line)
     {
         if (line is null)
         {

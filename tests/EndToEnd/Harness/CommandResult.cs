@@ -25,11 +25,11 @@ public sealed record CommandResult(string Line, int ExitCode, string Out, string
     }
 
     /// <summary>Asserts that the command failed with this exit code and an error that contains each of the texts.</summary>
-    public CommandResult Refused(int code, params string[] says)
+    public CommandResult Refused(int code, params string[] expectedTexts)
     {
         Exits(code);
         Assert.StartsWith("error: ", Error, StringComparison.Ordinal);
-        Assert.All(says, text => Assert.Contains(text, Error, StringComparison.OrdinalIgnoreCase));
+        Assert.All(expectedTexts, text => Assert.Contains(text, Error, StringComparison.OrdinalIgnoreCase));
         return this;
     }
 

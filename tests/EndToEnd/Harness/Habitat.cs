@@ -10,7 +10,7 @@ public sealed record Habitat
     public static readonly Habitat Plain = new();
 
     /// <summary>A wrapper command that executes the daemon, such as nsenter with its arguments.</summary>
-    public IReadOnlyList<string> Entrance { get; init; } = [];
+    public IReadOnlyList<string> CommandPrefix { get; init; } = [];
 
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 

@@ -11,7 +11,7 @@ namespace EndToEnd.Harness;
 /// <summary>One machine: a real daemon process with its own address, port, socket and data folder, across restarts.</summary>
 public sealed class Node : IDisposable
 {
-    private static readonly TimeSpan CallPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
 
     private readonly string _folder;
     private readonly GrpcChannel _channel;
@@ -82,12 +82,12 @@ public sealed class Node : IDisposable
     }
 
     /// <summary>Waits until the daemon exits on its own, and returns the exit code.</summary>
-    public async Task<int> EndsAsync()
+    public async Task<int> WaitForExitAsync()
     {
         var process = _process ?? throw new InvalidOperationException($"{Name} was not started");
         await Until.Holds($"{Name} exits on its own", () => Task.FromResult(process.HasExited));
         var code = process.ExitCode;
-        Ended($"--- {Name} exited with code {code}");
+        Reap($"--- {Name} exited with code {code}");
         return code;
     }
 
@@ -96,7 +96,7 @@ public sealed class Node : IDisposable
     {
         Assert.False(IsRunning, $"{Name} is already running");
         Log.Add($"--- {Name} starts");
-        var process = PryvdProgram.Start(RunArguments(more), Habitat.Environment, Habitat.Entrance, Program);
+        var process = PryvdProgram.Start(RunArguments(more), Habitat.Environment, Habitat.CommandPrefix, Program);
         _process = process;
         Orphans.Adopt(process);
         process.OutputDataReceived += (_, line) => Log.Add(line.Data);
@@ -110,16 +110,16 @@ public sealed class Node : IDisposable
     public void Kill()
     {
         Signals.Send(Running, Signals.Kill);
-        Ended();
+        Reap();
     }
 
     /// <summary>Sends SIGKILL, and tolerates a daemon that has already exited.</summary>
-    public void MakeSureItIsDead()
+    public void KillIfRunning()
     {
         _process?.Kill();
         if (_process is not null)
         {
-            Ended();
+            Reap();
         }
     }
 
@@ -128,10 +128,10 @@ public sealed class Node : IDisposable
     {
         var process = Running;
         Signals.Send(process, Signals.Terminate);
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(15));
-        await process.WaitForExitAsync(patience.Token);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(15));
+        await process.WaitForExitAsync(timeout.Token);
         var code = process.ExitCode;
-        Ended();
+        Reap();
         return code;
     }
 
@@ -166,7 +166,7 @@ public sealed class Node : IDisposable
         PryvdProgram.RunAsync([.. arguments, "--socket", Socket], input);
 
     public async Task<StatusReply> StatusAsync() =>
-        await Cluster.GetStatusAsync(new StatusRequest(), deadline: DateTime.UtcNow + CallPatience);
+        await Cluster.GetStatusAsync(new StatusRequest(), deadline: DateTime.UtcNow + CallTimeout);
 
     /// <summary>Null while the daemon does not answer.</summary>
     public async Task<StatusReply?> TryStatusAsync()
@@ -183,7 +183,7 @@ public sealed class Node : IDisposable
 
     /// <summary>Returns the digest of this node's state, at the given index or later.</summary>
     public async Task<GetDigestReply> DigestAsync(long atLeast = 0) =>
-        await Raft.GetDigestAsync(new GetDigestRequest { AtLeast = atLeast }, deadline: DateTime.UtcNow + Until.Patience);
+        await Raft.GetDigestAsync(new GetDigestRequest { AtLeast = atLeast }, deadline: DateTime.UtcNow + Until.DefaultTimeout);
 
     /// <summary>Joins a cluster with the command that init prints: a peer address and a token file.</summary>
     public async Task<CommandResult> JoinAsync(Node peer, string token, params string[] more)
@@ -205,9 +205,9 @@ public sealed class Node : IDisposable
 
     private Process Running => _process is { HasExited: false } process ? process : throw new InvalidOperationException($"{Name} is not running");
 
-    private void Ended() => Ended($"--- {Name} was ended by the test");
+    private void Reap() => Reap($"--- {Name} was ended by the test");
 
-    private void Ended(string how)
+    private void Reap(string how)
     {
         _process!.WaitForExit();
         _process.Dispose();

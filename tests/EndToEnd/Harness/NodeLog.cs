@@ -38,5 +38,5 @@ public sealed class NodeLog
     public IEnumerable<string> Tail(int count) =>
         Read().Where(line => !(line.Contains("[audit]", StringComparison.Ordinal) && line.Contains(": OK in ", StringComparison.Ordinal))).TakeLast(count);
 
-    public bool Holds(string text) => Read().Any(line => line.Contains(text, StringComparison.Ordinal));
+    public bool Contains(string text) => Read().Any(line => line.Contains(text, StringComparison.Ordinal));
 }

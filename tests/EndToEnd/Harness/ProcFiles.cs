@@ -21,7 +21,7 @@ internal static class ProcFiles
             using var reader = new StreamReader(file, Encoding.UTF8);
             return reader.ReadToEnd();
         }
-        catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             return "";
         }

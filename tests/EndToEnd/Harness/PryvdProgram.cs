@@ -6,18 +6,18 @@ namespace EndToEnd.Harness;
 /// <summary>The program under test: the one that PRYVD_PROGRAM names, or the one that was built with the tests.</summary>
 internal static class PryvdProgram
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(45);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(45);
     private static readonly string Binary = Environment.GetEnvironmentVariable("PRYVD_PROGRAM") ?? Path.Combine(AppContext.BaseDirectory, "pryvd");
 
     /// <summary>Starts pryvd with redirected streams and without this process's PRYVD_ variables.</summary>
     /// <param name="arguments">The command-line arguments.</param>
     /// <param name="environment">Additional environment variables.</param>
-    /// <param name="entrance">A wrapper command that executes pryvd.</param>
+    /// <param name="commandPrefix">A wrapper command that executes pryvd.</param>
     /// <param name="program">Another pryvd executable to run instead.</param>
     public static Process Start(
-        IEnumerable<string> arguments, IReadOnlyDictionary<string, string>? environment = null, IReadOnlyList<string>? entrance = null, string? program = null)
+        IEnumerable<string> arguments, IReadOnlyDictionary<string, string>? environment = null, IReadOnlyList<string>? commandPrefix = null, string? program = null)
     {
-        string[] line = [.. entrance ?? [], program ?? Binary, .. arguments];
+        string[] line = [.. commandPrefix ?? [], program ?? Binary, .. arguments];
         var start = new ProcessStartInfo(line[0], line[1..])
         {
             RedirectStandardInput = true,
@@ -44,23 +44,23 @@ internal static class PryvdProgram
 
     /// <summary>Runs a CLI command and waits for it to exit.</summary>
     public static async Task<CommandResult> RunAsync(
-        IReadOnlyList<string> arguments, string input = "", IReadOnlyDictionary<string, string>? environment = null, IReadOnlyList<string>? entrance = null, string? program = null)
+        IReadOnlyList<string> arguments, string input = "", IReadOnlyDictionary<string, string>? environment = null, IReadOnlyList<string>? commandPrefix = null, string? program = null)
     {
-        using var process = Start(arguments, environment, entrance, program);
+        using var process = Start(arguments, environment, commandPrefix, program);
         var line = "pryvd " + string.Join(' ', arguments.Select(a => a.Length > 200 ? a[..200] + "…" : a));
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(CommandTimeout);
         try
         {
-            var output = process.StandardOutput.ReadToEndAsync(patience.Token);
-            var error = process.StandardError.ReadToEndAsync(patience.Token);
+            var output = process.StandardOutput.ReadToEndAsync(timeout.Token);
+            var error = process.StandardError.ReadToEndAsync(timeout.Token);
             await WriteAsync(process, input);
-            await process.WaitForExitAsync(patience.Token);
+            await process.WaitForExitAsync(timeout.Token);
             return new CommandResult(line, process.ExitCode, await output, await error);
         }
         catch (OperationCanceledException)
         {
             process.Kill();
-            throw new TimeoutException($"'{line}' did not finish within {Patience.TotalSeconds} s");
+            throw new TimeoutException($"'{line}' did not finish within {CommandTimeout.TotalSeconds} s");
         }
     }
 

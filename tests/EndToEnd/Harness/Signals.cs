@@ -19,19 +19,19 @@ internal static class Signals
 
     public static void Send(Process process, int signal)
     {
-        if (SendTo(process.Id, signal) != 0)
+        if (SendSignal(process.Id, signal) != 0)
         {
             throw new Win32Exception(Marshal.GetLastPInvokeError(), $"signal {signal} to process {process.Id}");
         }
     }
 
     /// <summary>Sends a signal and ignores errors, because the process may have exited.</summary>
-    public static void Send(int process, int signal) => _ = SendTo(process, signal);
+    public static void Send(int process, int signal) => _ = SendSignal(process, signal);
 
     // A shell starts background jobs with SIGINT ignored, and nohup ignores SIGHUP. Child processes inherit that, so a test could
     // not interrupt a watch.
     [ModuleInitializer]
-    internal static void TakeSignals()
+    internal static void RestoreDefaultHandlers()
     {
         _ = SetHandler(Interrupt, Default);
         _ = SetHandler(HangUp, Default);
@@ -41,5 +41,5 @@ internal static class Signals
     private static extern nint SetHandler(int signal, nint handler);
 
     [DllImport("libc", EntryPoint = "kill", SetLastError = true)]
-    private static extern int SendTo(int process, int signal);
+    private static extern int SendSignal(int process, int signal);
 }

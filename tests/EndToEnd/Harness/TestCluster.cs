@@ -84,9 +84,9 @@ public sealed class TestCluster : IDisposable
     /// <summary>
     /// Waits until the cluster has recorded a member's first start. That event can come up to a second after the node has joined.
     /// </summary>
-    public static Task StartNotedAsync(Node node) => Until.Holds($"the start of {node.Name} is recorded", async () =>
+    public static Task StartRecordedAsync(Node node) => Until.Holds($"the start of {node.Name} is recorded", async () =>
     {
-        var reply = await node.Events.ListEventsAsync(new ListEventsRequest { Limit = 1_000 }, deadline: DateTime.UtcNow + Until.Patience);
+        var reply = await node.Events.ListEventsAsync(new ListEventsRequest { Limit = 1_000 }, deadline: DateTime.UtcNow + Until.DefaultTimeout);
         return reply.Events.Any(item => item.Kind == "node.reported" && item.Subject == $"node/{node.Name}");
     });
 

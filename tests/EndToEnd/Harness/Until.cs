@@ -7,12 +7,12 @@ namespace EndToEnd.Harness;
 /// </summary>
 public static class Until
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(15);
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(15);
 
     /// <summary>Waits until the probe returns a non-null value.</summary>
-    /// <param name="pace">Polling interval. Use a shorter one for short-lived states.</param>
-    public static async Task<T> Found<T>(string what, Func<Task<T?>> probe, TimeSpan? patience = null, TimeSpan? pace = null)
+    /// <param name="interval">Polling interval. Use a shorter one for short-lived states.</param>
+    public static async Task<T> Found<T>(string what, Func<Task<T?>> probe, TimeSpan? timeout = null, TimeSpan? interval = null)
         where T : class
     {
         var started = Stopwatch.GetTimestamp();
@@ -24,16 +24,16 @@ public static class Until
             }
 
             var waited = Stopwatch.GetElapsedTime(started);
-            Assert.True(waited < (patience ?? Patience), $"timed out after {waited.TotalSeconds:F1} s waiting until: {what}");
-            await Task.Delay(pace ?? Pace);
+            Assert.True(waited < (timeout ?? DefaultTimeout), $"timed out after {waited.TotalSeconds:F1} s waiting until: {what}");
+            await Task.Delay(interval ?? PollInterval);
         }
     }
 
     /// <summary>Waits until the condition holds; returns how long that took.</summary>
-    public static async Task<TimeSpan> Holds(string what, Func<Task<bool>> condition, TimeSpan? patience = null, TimeSpan? pace = null)
+    public static async Task<TimeSpan> Holds(string what, Func<Task<bool>> condition, TimeSpan? timeout = null, TimeSpan? interval = null)
     {
         var started = Stopwatch.GetTimestamp();
-        await Found(what, async () => await condition() ? what : null, patience, pace);
+        await Found(what, async () => await condition() ? what : null, timeout, interval);
         return Stopwatch.GetElapsedTime(started);
     }
 }

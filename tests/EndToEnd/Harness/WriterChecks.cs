@@ -9,9 +9,9 @@ public static class WriterChecks
     /// Asserts that each counter's value and version equal its number of acknowledged writes, so that none was lost or applied
     /// twice.
     /// </summary>
-    public static async Task HoldOnAsync(this Writers writers, Node node)
+    public static async Task VerifyOnAsync(this Writers writers, Node node)
     {
-        Assert.Empty(writers.Surprises);
+        Assert.Empty(writers.UnexpectedErrors);
         var vars = await AllAsync(node);
         for (var client = 0; client < writers.Counts.Count; client++)
         {
@@ -26,7 +26,7 @@ public static class WriterChecks
     private static async Task<Dictionary<string, Var>> AllAsync(Node node)
     {
         var request = new ListVarsRequest { Scope = "cluster", Prefix = "counter", PageSize = 10_000, Mode = new ReadMode() };
-        var reply = await node.Vars.ListVarsAsync(request, deadline: DateTime.UtcNow + Until.Patience);
+        var reply = await node.Vars.ListVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout);
         return reply.Vars.ToDictionary(v => v.Key);
     }
 }

@@ -11,15 +11,15 @@ namespace EndToEnd.Harness;
 /// </summary>
 public sealed class Writers : IAsyncDisposable
 {
-    private static readonly TimeSpan CallPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
     private readonly List<long> _acknowledgedAt = [];
-    private readonly List<string> _surprises = [];
+    private readonly List<string> _unexpectedErrors = [];
     private readonly long[] _acknowledged;
     private readonly List<Task> _running;
-    private volatile TaskCompletionSource? _held;
+    private volatile TaskCompletionSource? _paused;
     private int _writing;
 
     public Writers(int count, params Node[] through)
@@ -40,13 +40,13 @@ public sealed class Writers : IAsyncDisposable
     }
 
     /// <summary>Errors that a client cannot handle by retrying. There should be none.</summary>
-    public IReadOnlyList<string> Surprises
+    public IReadOnlyList<string> UnexpectedErrors
     {
         get
         {
             lock (_gate)
             {
-                return [.. _surprises];
+                return [.. _unexpectedErrors];
             }
         }
     }
@@ -64,7 +64,7 @@ public sealed class Writers : IAsyncDisposable
     }
 
     /// <summary>Returns the longest time between two acknowledgements since the given timestamp.</summary>
-    public TimeSpan LongestPauseSince(long timestamp)
+    public TimeSpan LongestGapSince(long timestamp)
     {
         lock (_gate)
         {
@@ -74,20 +74,20 @@ public sealed class Writers : IAsyncDisposable
     }
 
     /// <summary>Pauses all writers while the action runs.</summary>
-    public async Task HoldAsync(Func<Task> meanwhile)
+    public async Task WhilePausedAsync(Func<Task> action)
     {
-        _held = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _paused = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await Until.Holds("no write is under way", () => Task.FromResult(Volatile.Read(ref _writing) == 0));
-        await meanwhile();
-        _held.SetResult();
-        _held = null;
+        await action();
+        _paused.SetResult();
+        _paused = null;
     }
 
     /// <summary>Stops the writers after their current writes have finished.</summary>
     public async Task StopAsync()
     {
         await _stop.CancelAsync();
-        await Task.WhenAll(_running).WaitAsync(Until.Patience);
+        await Task.WhenAll(_running).WaitAsync(Until.DefaultTimeout);
     }
 
     public async ValueTask DisposeAsync()
@@ -102,17 +102,17 @@ public sealed class Writers : IAsyncDisposable
         {
             // Increment first, so that either the pausing thread sees this writer, or this writer sees the pause.
             Interlocked.Increment(ref _writing);
-            if (_held is { } held)
+            if (_paused is { } paused)
             {
                 Interlocked.Decrement(ref _writing);
-                await held.Task;
+                await paused.Task;
                 continue;
             }
 
             var next = _acknowledged[client] + 1;
-            var id = await PersistAsync(() => node.Cluster.NewRequestIdAsync(new NewRequestIdRequest(), deadline: Deadline()));
+            var id = await RetryAsync(() => node.Cluster.NewRequestIdAsync(new NewRequestIdRequest(), deadline: Deadline()));
             var request = new SetVarsRequest { RequestId = id?.RequestId ?? "", Scope = "cluster", Vars = { new VarAssignment { Key = KeyOf(client), Json = $"{next}" } } };
-            var reply = await PersistAsync(() => node.Vars.SetVarsAsync(request, deadline: Deadline()));
+            var reply = await RetryAsync(() => node.Vars.SetVarsAsync(request, deadline: Deadline()));
             Interlocked.Decrement(ref _writing);
             if (reply is null)
             {
@@ -128,7 +128,7 @@ public sealed class Writers : IAsyncDisposable
     }
 
     /// <summary>Retries until the call succeeds. Returns null after a non-retryable error or a timeout.</summary>
-    private async Task<T?> PersistAsync<T>(Func<AsyncUnaryCall<T>> call)
+    private async Task<T?> RetryAsync<T>(Func<AsyncUnaryCall<T>> call)
         where T : class
     {
         var started = Stopwatch.GetTimestamp();
@@ -138,8 +138,8 @@ public sealed class Writers : IAsyncDisposable
             {
                 return await call();
             }
-            catch (RpcException e) when ((LostCall.Is(e) || e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled)
-                && Stopwatch.GetElapsedTime(started) < Until.Patience)
+            catch (RpcException e) when ((ConnectionFailure.Is(e) || e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled)
+                && Stopwatch.GetElapsedTime(started) < Until.DefaultTimeout)
             {
                 await Task.Yield();
             }
@@ -147,7 +147,7 @@ public sealed class Writers : IAsyncDisposable
             {
                 lock (_gate)
                 {
-                    _surprises.Add(e.Message);
+                    _unexpectedErrors.Add(e.Message);
                 }
 
                 return null;
@@ -155,5 +155,5 @@ public sealed class Writers : IAsyncDisposable
         }
     }
 
-    private static DateTime Deadline() => DateTime.UtcNow + CallPatience;
+    private static DateTime Deadline() => DateTime.UtcNow + CallTimeout;
 }

@@ -23,7 +23,7 @@ public sealed class LogSegmentFuzzTests
 
     [Fact]
     public Task Whatever_is_changed_a_log_is_reported_or_read_as_it_once_was() =>
-        FuzzRuns.EachAsync(400, random => Play(random, untold: int.MaxValue, whole => Mutated.Of(whole, random)));
+        FuzzRuns.EachAsync(400, random => Play(random, untold: int.MaxValue, whole => Mutated.From(whole, random)));
 
     /// <param name="random">What is written and which segment is changed.</param>
     /// <param name="untold">One of so many flushes, counted from the end, may be what is read.</param>

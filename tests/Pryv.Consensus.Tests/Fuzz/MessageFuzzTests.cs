@@ -30,7 +30,7 @@ public sealed class MessageFuzzTests
     [Fact]
     public Task Any_bytes_are_a_message_or_refused() => FuzzRuns.EachAsync(5000, random =>
     {
-        var bytes = Mutated.Of(MessageCodec.Encode(Whole[random.Next(Whole.Length)]).ToArray(), random);
+        var bytes = Mutated.From(MessageCodec.Encode(Whole[random.Next(Whole.Length)]).ToArray(), random);
         Message message;
         try
         {
@@ -48,7 +48,7 @@ public sealed class MessageFuzzTests
     [Fact]
     public Task Any_bytes_are_a_configuration_or_refused() => FuzzRuns.EachAsync(5000, random =>
     {
-        var bytes = Mutated.Of(ConfigurationCodec.Encode(Configured([1, 2, 3], [4, 5])).ToArray(), random);
+        var bytes = Mutated.From(ConfigurationCodec.Encode(Configured([1, 2, 3], [4, 5])).ToArray(), random);
         try
         {
             var read = ConfigurationCodec.Decode(bytes);

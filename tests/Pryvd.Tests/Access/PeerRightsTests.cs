@@ -20,49 +20,49 @@ namespace Pryvd.Tests.Access;
 public sealed class PeerRightsTests : IAsyncLifetime
 {
     /// <summary>An invalid protobuf message. A call that passes authorization then fails without doing anything.</summary>
-    private static readonly ByteString Nonsense = ByteString.CopyFrom(0x08);
+    private static readonly ByteString InvalidMessage = ByteString.CopyFrom(0x08);
 
     /// <summary>Methods that nodes call for their own work. Each one does its own authorization.</summary>
-    private static readonly string[] OwnWork = ["Hello", "TakeCustody", "Rejoin", "Renew", "Pull", "FetchArtifact", "CollectLogs", "BecomeCandidate"];
+    private static readonly string[] NodeMethods = ["Hello", "TakeCustody", "Rejoin", "Renew", "Pull", "FetchArtifact", "CollectLogs", "BecomeCandidate"];
 
-    private Landscape _land = null!;
+    private InProcessCluster _land = null!;
 
-    private Machine Asked => _land[0];
+    private Machine Target => _land[0];
 
     public async Task InitializeAsync()
     {
-        _land = await Landscape.WithVotersAsync(1);
+        _land = await InProcessCluster.WithVotersAsync(1);
         await _land.JoinAsync("auto");
         await _land.JoinAsync("observer");
         await _land.JoinAsync("observer");
-        await Asked.Leader.CallAsync<WriteReply>(
-            "/pryv.v1.Nodes/TagNode", new TagNodeRequest { Node = "n4", Set = { ["operate"] = "no" } }, new Pryvd.Model.Actor("n1", 0, 1), DateTime.UtcNow + Within.Patience, CancellationToken.None);
+        await Target.Leader.CallAsync<WriteReply>(
+            "/pryv.v1.Nodes/TagNode", new TagNodeRequest { Node = "n4", Set = { ["operate"] = "no" } }, new Pryvd.Model.Actor("n1", 0, 1), DateTime.UtcNow + Within.DefaultTimeout, CancellationToken.None);
     }
 
     public async Task DisposeAsync() => await _land.DisposeAsync();
 
     [Fact]
-    public async Task Each_call_of_a_node_for_its_people_is_taken_as_the_manual_says()
+    public async Task Calls_that_a_node_forwards_for_its_clients_are_authorized_as_the_manual_says()
     {
         var callers = new[] { "a node that votes", "another member", "an observer", "an observer with the tag `operate=no`" };
         foreach (var (caller, who) in _land.All.Zip(callers))
         {
-            var rights = RightsTable.Of($"peer port, for operators on another node: {who}");
+            var rights = RightsTable.For($"peer port, for operators on another node: {who}");
             foreach (var method in RightsTable.Methods.Where(method => method.FullName != "pryv.v1.Cluster.Leave"))
             {
-                var isTaken = await ForwardAsync(caller, $"/{method.Service.FullName}/{method.Name}") != StatusCode.PermissionDenied;
-                Assert.True(isTaken == (Acts.Changes(method.Name) ? rights.Change : rights.Look), $"{who}, {method.FullName}");
+                var isAccepted = await ForwardAsync(caller, $"/{method.Service.FullName}/{method.Name}") != StatusCode.PermissionDenied;
+                Assert.True(isAccepted == (MethodAccess.IsWrite(method.Name) ? rights.Change : rights.Read), $"{who}, {method.FullName}");
             }
 
             using var channel = ChannelOf(() => caller.Session.Identity.Certificate);
-            foreach (var method in RightsTable.MethodsOf("pryv.internal.v1").Where(method => method.Service.Name == "Peer" && !OwnWork.Contains(method.Name)))
+            foreach (var method in RightsTable.MethodsOf("pryv.internal.v1").Where(method => method.Service.Name == "Peer" && !NodeMethods.Contains(method.Name)))
             {
-                Assert.True(Acts.IsKnown(method.Name), $"{method.Name} is neither the work of nodes nor known by its verb");
-                Assert.True(await AskAsync(channel, method.Service.FullName, method.Name, []) != StatusCode.PermissionDenied == (Acts.Changes(method.Name) ? rights.Change : rights.Look), $"{who}, {method.Name}");
+                Assert.True(MethodAccess.IsKnown(method.Name), $"{method.Name} is neither the work of nodes nor known by its verb");
+                Assert.True(await CallAsync(channel, method.Service.FullName, method.Name, []) != StatusCode.PermissionDenied == (MethodAccess.IsWrite(method.Name) ? rights.Change : rights.Read), $"{who}, {method.Name}");
                 if (RightsTable.HasReveal(method))
                 {
                     var reveal = (byte)(method.InputType.FindFieldByName("reveal").FieldNumber << 3);
-                    Assert.True(await AskAsync(channel, method.Service.FullName, method.Name, [reveal, 1]) != StatusCode.PermissionDenied == rights.Secrets, $"{who}, {method.Name} with reveal");
+                    Assert.True(await CallAsync(channel, method.Service.FullName, method.Name, [reveal, 1]) != StatusCode.PermissionDenied == rights.Secrets, $"{who}, {method.Name} with reveal");
                 }
             }
 
@@ -71,18 +71,18 @@ public sealed class PeerRightsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Strangers_get_no_answer_but_to_a_token()
+    public async Task Callers_without_a_node_certificate_can_only_request_admission()
     {
-        Assert.Equal(new Rights(false, false, false), RightsTable.Of("peer port: everybody else"));
+        Assert.Equal(new Rights(false, false, false), RightsTable.For("peer port: everybody else"));
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var own = new CertificateRequest("CN=stranger", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
         using var channel = ChannelOf(() => own);
         foreach (var method in RightsTable.MethodsOf("pryv.internal.v1").Where(method => method.Service.Name == "Peer"))
         {
-            Assert.Equal((method.Name, StatusCode.PermissionDenied), (method.Name, await AskAsync(channel, method.Service.FullName, method.Name, [])));
+            Assert.Equal((method.Name, StatusCode.PermissionDenied), (method.Name, await CallAsync(channel, method.Service.FullName, method.Name, [])));
         }
 
-        Assert.Equal(StatusCode.FailedPrecondition, await AskAsync(channel, "pryv.internal.v1.Admission", "Admit", []));
+        Assert.Equal(StatusCode.FailedPrecondition, await CallAsync(channel, "pryv.internal.v1.Admission", "Admit", []));
     }
 
     [Fact]
@@ -90,43 +90,43 @@ public sealed class PeerRightsTests : IAsyncLifetime
     {
         using (var probe = new System.Net.Sockets.TcpClient())
         {
-            await probe.ConnectAsync(System.Net.IPEndPoint.Parse(Asked.Host.Address));
+            await probe.ConnectAsync(System.Net.IPEndPoint.Parse(Target.Host.Address));
             await using var tls = new System.Net.Security.SslStream(probe.GetStream(), false, (_, _, _, _) => true);
             await tls.AuthenticateAsClientAsync("n1");
             await tls.WriteAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
-            Assert.Equal(0, await tls.ReadAsync(new byte[1]).AsTask().WaitAsync(Within.Patience));
+            Assert.Equal(0, await tls.ReadAsync(new byte[1]).AsTask().WaitAsync(Within.DefaultTimeout));
         }
 
         using var channel = ChannelOf(() => _land[1].Session.Identity.Certificate);
-        Assert.NotEqual(StatusCode.OK, await AskAsync(channel, "pryv.internal.v1.Peer", "Hello", new byte[PeerProtocol.MaxMessageBytes + 1]));
+        Assert.NotEqual(StatusCode.OK, await CallAsync(channel, "pryv.internal.v1.Peer", "Hello", new byte[PeerProtocol.MaxMessageBytes + 1]));
         foreach (var protocol in new[] { PeerProtocol.Messages, PeerProtocol.Calls, PeerProtocol.Streams })
         {
-            using var deadline = new CancellationTokenSource(Within.Patience);
-            await using var link = (await _land[1].Session.Channels.LinkAsync(Asked.Session.NodeId, Asked.Host.Address, protocol, deadline.Token)).Stream;
+            using var deadline = new CancellationTokenSource(Within.DefaultTimeout);
+            await using var link = (await _land[1].Session.Channels.LinkAsync(Target.Session.NodeId, Target.Host.Address, protocol, deadline.Token)).Stream;
             await link.WriteAsync((byte[])[.. BitConverter.GetBytes(PeerProtocol.MaxMessageBytes + 1), 0], deadline.Token);
             Assert.NotEqual(0, await link.ReadAsync(new byte[64], deadline.Token));
         }
 
-        var faults = string.Join('\n', Asked.Log.Where(line => line.Contains("xception", StringComparison.Ordinal)));
+        var faults = string.Join('\n', Target.Log.Where(line => line.Contains("xception", StringComparison.Ordinal)));
         Assert.True(faults.Length == 0, faults);
     }
 
     private async Task<StatusCode> ForwardAsync(Machine from, string method)
     {
-        var request = new ForwardRequest { Method = method, Request = Nonsense };
+        var request = new ForwardRequest { Method = method, Request = InvalidMessage };
         var reply = await from.Session.Forwarding.CallAsync(
-            new PeerAt(Asked.Session.NodeId, Asked.Host.Address), request, CallPatience.For(Within.Patience, Task.Delay(Timeout.Infinite), CancellationToken.None));
+            new PeerEndpoint(Target.Session.NodeId, Target.Host.Address), request, CallDeadline.For(Within.DefaultTimeout, Task.Delay(Timeout.Infinite), CancellationToken.None));
         return (StatusCode)reply.Status;
     }
 
     private GrpcChannel ChannelOf(Func<X509Certificate2> certificate) => GrpcChannel.ForAddress(
-        $"https://{Asked.Host.Address}", new GrpcChannelOptions { HttpHandler = GrpcTransport.MutualTls(certificate, (_, _, _, _) => true), DisposeHttpClient = true, MaxSendMessageSize = null });
+        $"https://{Target.Host.Address}", new GrpcChannelOptions { HttpHandler = GrpcTransport.MutualTls(certificate, (_, _, _, _) => true), DisposeHttpClient = true, MaxSendMessageSize = null });
 
     /// <summary>Calls any method with one message and returns its status, or OK once the first response arrives.</summary>
-    private static async Task<StatusCode> AskAsync(GrpcChannel channel, string service, string name, byte[] request)
+    private static async Task<StatusCode> CallAsync(GrpcChannel channel, string service, string name, byte[] request)
     {
         var bytes = Marshallers.Create<byte[]>(item => item, item => item);
-        using var call = channel.CreateCallInvoker().AsyncServerStreamingCall(new Method<byte[], byte[]>(MethodType.ServerStreaming, service, name, bytes, bytes), null, Ask.InTime, request);
+        using var call = channel.CreateCallInvoker().AsyncServerStreamingCall(new Method<byte[], byte[]>(MethodType.ServerStreaming, service, name, bytes, bytes), null, TestCalls.WithDeadline, request);
         try
         {
             await call.ResponseStream.MoveNext(CancellationToken.None);

@@ -9,7 +9,7 @@ internal static class RightsTable
 {
     private const string Chapter = "## Rights by interface";
 
-    private static readonly IReadOnlyDictionary<string, Rights> Rows = Read();
+    private static readonly IReadOnlyDictionary<string, Rights> Rows = ReadTable();
 
     /// <summary>All methods of the public API, from the protobuf descriptors.</summary>
     public static IReadOnlyList<MethodDescriptor> Methods { get; } = MethodsOf("pryv.v1");
@@ -26,10 +26,10 @@ internal static class RightsTable
     public static bool HasReveal(MethodDescriptor method) => method.InputType.FindFieldByName("reveal") is not null;
 
     /// <summary>Returns the rights in a caller's row.</summary>
-    /// <param name="who">The caller, as named in the table.</param>
-    public static Rights Of(string who) => Rows.GetValueOrDefault(who) ?? throw new KeyNotFoundException($"'{Chapter}' has no row for '{who}', but for {string.Join("; ", Rows.Keys)}");
+    /// <param name="caller">The caller, as named in the table.</param>
+    public static Rights For(string caller) => Rows.GetValueOrDefault(caller) ?? throw new KeyNotFoundException($"'{Chapter}' has no row for '{caller}', but for {string.Join("; ", Rows.Keys)}");
 
-    private static Dictionary<string, Rights> Read()
+    private static Dictionary<string, Rights> ReadTable()
     {
         var page = File.ReadAllText(Path.Combine(Repository.Root, "docs/access.md"));
         var chapter = page[page.IndexOf(Chapter, StringComparison.Ordinal)..].Split("\n## ")[0];
@@ -40,4 +40,4 @@ internal static class RightsTable
 }
 
 /// <summary>Whether a caller may read, see secrets, and make changes.</summary>
-internal sealed record Rights(bool Look, bool Secrets, bool Change);
+internal sealed record Rights(bool Read, bool Secrets, bool Change);

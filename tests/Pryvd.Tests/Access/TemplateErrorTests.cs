@@ -28,13 +28,13 @@ public sealed class TemplateErrorTests
     [InlineData("{{ instance[secret] }}FILTER")]
     [InlineData("{% for i in (1..secret) %}{% endfor %}FILTER")]
     [InlineData("{% include secret %}FILTER")]
-    public async Task What_is_said_of_a_template_that_fails_holds_no_value(string template)
+    public async Task A_template_error_contains_no_variable_value(string template)
     {
         foreach (var filter in Filters)
         {
             try
             {
-                await Rendering.RunAsync(template.Replace("FILTER", filter, StringComparison.Ordinal), [("secret", StringValue.Create(Secret)), ("instance", StringValue.Create("x"))], CancellationToken.None);
+                await TemplateRenderer.RunAsync(template.Replace("FILTER", filter, StringComparison.Ordinal), [("secret", StringValue.Create(Secret)), ("instance", StringValue.Create("x"))], CancellationToken.None);
             }
             catch (ConfigurationException failure)
             {

@@ -24,10 +24,10 @@ internal sealed class TokenFiles : IDisposable
     }
 
     public static HttpClient ClientOf(TestNode node) =>
-        new(new HttpClientHandler { ServerCertificateCustomValidationCallback = (_, seen, _, _) => seen!.Subject == "CN=n1.example" }) { BaseAddress = new Uri($"https://{node.Http}/") };
+        new(new HttpClientHandler { ServerCertificateCustomValidationCallback = (_, presented, _, _) => presented!.Subject == "CN=n1.example" }) { BaseAddress = new Uri($"https://{node.Http}/") };
 
-    public RemoteCallers Callers() => RemoteCallers.Of(
-        OptionsJudge.Judge(new Dictionary<string, Setting>(), [], "n1").Options! with { HttpCertificate = _folder.In("c.pem"), HttpTokenFile = _folder.In("tokens") },
+    public RemoteAccess Callers() => RemoteAccess.Create(
+        OptionsValidator.Validate(new Dictionary<string, Setting>(), [], "n1").Options! with { HttpCertificate = _folder.In("c.pem"), HttpTokenFile = _folder.In("tokens") },
         new RecordedLog().Log)!;
 
     public void Dispose() => _folder.Dispose();

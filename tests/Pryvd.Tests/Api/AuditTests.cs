@@ -13,9 +13,9 @@ public sealed class AuditTests(OneNode cluster) : IClassFixture<OneNode>
     private TestNode Node => cluster.Node;
 
     [Fact]
-    public async Task A_write_is_on_record_with_who_what_and_how_it_ended()
+    public async Task A_write_is_audited_with_caller_subject_and_outcome()
     {
-        await Node.Vars.SetVarsAsync(Ask.Set("group/a", "done", "\"value-of-it\""), Ask.InTime);
+        await Node.Vars.SetVarsAsync(TestCalls.Set("group/a", "done", "\"value-of-it\""), TestCalls.WithDeadline);
         var entry = Single("var/group/a/done");
         Assert.Contains("/pryv.v1.Vars/SetVars", entry, StringComparison.Ordinal);
         Assert.Contains($"uid {Libc.EffectiveUser()}, pid {Environment.ProcessId} on n1", entry, StringComparison.Ordinal);
@@ -24,12 +24,12 @@ public sealed class AuditTests(OneNode cluster) : IClassFixture<OneNode>
     }
 
     [Fact]
-    public async Task A_refused_write_is_on_record_as_well()
+    public async Task A_rejected_write_is_audited_too()
     {
-        await Ask.RefusedAsync(StatusCode.FailedPrecondition, async () => await Node.Vars.SetVarsAsync(Ask.Set("", "refused", "1", ifVersion: 3), Ask.InTime));
+        await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () => await Node.Vars.SetVarsAsync(TestCalls.Set("", "refused", "1", ifVersion: 3), TestCalls.WithDeadline));
         Assert.Contains("\"Outcome\":\"FailedPrecondition\"", Single("var/cluster/refused"), StringComparison.Ordinal);
 
-        await Ask.RefusedAsync(StatusCode.InvalidArgument, async () => await Node.Vars.SetVarsAsync(Ask.Set("", "\"quoted\"\n{0}", "1"), Ask.InTime));
+        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await Node.Vars.SetVarsAsync(TestCalls.Set("", "\"quoted\"\n{0}", "1"), TestCalls.WithDeadline));
         var entry = JsonDocument.Parse(Single("quoted")).RootElement;
         var properties = entry.GetProperty("properties").EnumerateObject().ToDictionary(part => part.Name, part => part.Value);
         Assert.Equal(["Detail", "ElapsedMs", "Method", "Node", "Outcome", "Pid", "Subject", "Uid"], properties.Keys.Order(StringComparer.Ordinal));
@@ -38,46 +38,46 @@ public sealed class AuditTests(OneNode cluster) : IClassFixture<OneNode>
             $"/pryv.v1.Vars/SetVars {properties["Subject"]} by uid {Libc.EffectiveUser()}, pid {Environment.ProcessId} on n1: InvalidArgument in {properties["ElapsedMs"]} ms {properties["Detail"]}",
             entry.GetProperty("message").GetString());
 
-        await Ask.RefusedAsync(StatusCode.InvalidArgument, async () => await Node.Tokens.CreateTokenAsync(new CreateTokenRequest { Role = "king" }, Ask.InTime));
+        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await Node.Tokens.CreateTokenAsync(new CreateTokenRequest { Role = "king" }, TestCalls.WithDeadline));
         Assert.Contains("\"Outcome\":\"InvalidArgument\"", Single("'king'"), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Reads_are_not()
+    public async Task Reads_are_not_audited()
     {
-        await Node.Nodes.ListNodesAsync(new ListNodesRequest(), Ask.InTime);
-        await Node.Vars.ListVarsAsync(new ListVarsRequest(), Ask.InTime);
-        await Node.Vars.ResolveVarsAsync(new ResolveVarsRequest { Node = "n1" }, Ask.InTime);
-        Assert.DoesNotContain(Node.Log.Of(LogCategory.Audit), line => line.Contains("/List", StringComparison.Ordinal) || line.Contains("/Resolve", StringComparison.Ordinal));
+        await Node.Nodes.ListNodesAsync(new ListNodesRequest(), TestCalls.WithDeadline);
+        await Node.Vars.ListVarsAsync(new ListVarsRequest(), TestCalls.WithDeadline);
+        await Node.Vars.ResolveVarsAsync(new ResolveVarsRequest { Node = "n1" }, TestCalls.WithDeadline);
+        Assert.DoesNotContain(Node.Log.InCategory(LogCategory.Audit), line => line.Contains("/List", StringComparison.Ordinal) || line.Contains("/Resolve", StringComparison.Ordinal));
     }
 
     /// <summary>Instance logs and backups may contain personal data.</summary>
     [Fact]
-    public async Task Who_read_what_people_wrote_is_on_record()
+    public async Task Access_to_personal_data_is_audited()
     {
         await HealthyInstance.PutAsync(Node, "diary", "", 8_100);
-        using (var lines = new Logs.LogsClient(Node.Channel).ReadLogs(new ReadLogsRequest { Instance = "diary/0" }, Ask.InTime))
+        using (var lines = new Logs.LogsClient(Node.Channel).ReadLogs(new ReadLogsRequest { Instance = "diary/0" }, TestCalls.WithDeadline))
         {
             while (await lines.ResponseStream.MoveNext(CancellationToken.None))
             {
             }
         }
 
-        await Within.UntilAsync(() => Of("instance/diary/0").Count == 1);
-        Assert.Contains("/pryv.v1.Logs/ReadLogs", Of("instance/diary/0")[0], StringComparison.Ordinal);
+        await Within.UntilAsync(() => EntriesAbout("instance/diary/0").Count == 1);
+        Assert.Contains("/pryv.v1.Logs/ReadLogs", EntriesAbout("instance/diary/0")[0], StringComparison.Ordinal);
 
-        await new Backups.BackupsClient(Node.Channel).TakeBackupAsync(new TakeBackupRequest { Subject = "diary/0", Copy = "0123456789", Folder = "/root/taken" }, Ask.InTime);
+        await new Backups.BackupsClient(Node.Channel).TakeBackupAsync(new TakeBackupRequest { Subject = "diary/0", Copy = "0123456789", Folder = "/root/taken" }, TestCalls.WithDeadline);
         Assert.Contains($"by uid {Libc.EffectiveUser()}", Single("backup 01234567 of diary/0 to /root/taken"), StringComparison.Ordinal);
 
         // This node cannot run programs, but the request is audited before it fails.
-        using var visit = new Programs.ProgramsClient(Node.Channel).RunProgram(Ask.InTime);
-        await visit.RequestStream.WriteAsync(new ProgramInput { Order = new ProgramOrder { Instance = "diary/0", Command = { "cat", "secrets" } } });
-        await Assert.ThrowsAsync<RpcException>(() => visit.ResponseStream.MoveNext(CancellationToken.None));
+        using var call = new Programs.ProgramsClient(Node.Channel).RunProgram(TestCalls.WithDeadline);
+        await call.RequestStream.WriteAsync(new ProgramInput { Order = new ProgramOrder { Instance = "diary/0", Command = { "cat", "secrets" } } });
+        await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext(CancellationToken.None));
         Assert.Contains($"for uid {Libc.EffectiveUser()}", Single("cat secrets begins in diary/0 on n1"), StringComparison.Ordinal);
     }
 
-    private IReadOnlyList<string> Of(string about) => [.. Node.Log.Of(LogCategory.Audit).Where(line => line.Contains(about, StringComparison.Ordinal))];
+    private IReadOnlyList<string> EntriesAbout(string about) => [.. Node.Log.InCategory(LogCategory.Audit).Where(line => line.Contains(about, StringComparison.Ordinal))];
 
     private string Single(string about) =>
-        Assert.Single(Node.Log.Of(LogCategory.Audit), line => line.Contains(about, StringComparison.Ordinal));
+        Assert.Single(Node.Log.InCategory(LogCategory.Audit), line => line.Contains(about, StringComparison.Ordinal));
 }

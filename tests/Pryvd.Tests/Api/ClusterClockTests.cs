@@ -15,14 +15,14 @@ public sealed class ClusterClockTests
         var first = (await EventsAsync(node))[0];
 
         node.Clock.Ahead = TimeSpan.FromDays(days);
-        await Within.UntilAsync(() => node.Session.Time.IsApart);
+        await Within.UntilAsync(() => node.Session.Time.IsSkewed);
         var meanwhile = await node.Tokens.CreateTokenAsync(new CreateTokenRequest { TtlSeconds = 3_600 });
-        await node.Vars.SetVarsAsync(Ask.Set("", "meanwhile", "1"));
+        await node.Vars.SetVarsAsync(TestCalls.Set("", "meanwhile", "1"));
         await AllUsableAsync(node, before.Id, meanwhile.Id);
 
         node.Clock.Ahead = TimeSpan.Zero;
-        await Within.UntilAsync(() => !node.Session.Time.IsApart);
-        await node.Vars.SetVarsAsync(Ask.Set("", "after", "1"));
+        await Within.UntilAsync(() => !node.Session.Time.IsSkewed);
+        await node.Vars.SetVarsAsync(TestCalls.Set("", "after", "1"));
 
         await AllUsableAsync(node, before.Id, meanwhile.Id);
         var events = await EventsAsync(node);
@@ -34,22 +34,22 @@ public sealed class ClusterClockTests
     public async Task Time_that_was_ahead_for_long_is_set_back_once_the_clocks_have_been_right_for_an_hour()
     {
         await using var node = await TestNode.InitAsync();
-        await StayAsync(node, TimeSpan.FromDays(400));
+        await HoldOffsetForAnHourAsync(node, TimeSpan.FromDays(400));
         await Within.UntilAsync(() => AheadOf(node) > TimeSpan.FromDays(399));
         var token = await node.Tokens.CreateTokenAsync(new CreateTokenRequest());
 
-        await StayAsync(node, TimeSpan.Zero);
+        await HoldOffsetForAnHourAsync(node, TimeSpan.Zero);
         await Within.UntilAsync(() => AheadOf(node) < TimeSpan.FromDays(1));
-        await node.Vars.SetVarsAsync(Ask.Set("", "after", "1"));
+        await node.Vars.SetVarsAsync(TestCalls.Set("", "after", "1"));
         Assert.True(AheadOf(node) < TimeSpan.FromDays(1));
         await AllUsableAsync(node, token.Id);
     }
 
     /// <summary>Sets the clock to the given offset and simulates an hour passing with it.</summary>
-    private static async Task StayAsync(TestNode node, TimeSpan off)
+    private static async Task HoldOffsetForAnHourAsync(TestNode node, TimeSpan offset)
     {
-        node.Clock.Ahead = node.Clock.Passed + off;
-        await Within.UntilAsync(() => node.Session.Time.IsApart);
+        node.Clock.Ahead = node.Clock.Passed + offset;
+        await Within.UntilAsync(() => node.Session.Time.IsSkewed);
         node.Clock.Passed += TimeSpan.FromHours(1);
         node.Clock.Ahead += TimeSpan.FromHours(1);
     }

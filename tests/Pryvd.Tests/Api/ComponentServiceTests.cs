@@ -25,33 +25,33 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         var second = await Apply("component: web\ncommand: [/bin/web]\ncount: 3\n");
         Assert.Equal(("changed", "count", "1", "3"), (second.Components[0].Change, second.Components[0].Fields[0].Path, second.Components[0].Fields[0].Old, second.Components[0].Fields[0].New));
 
-        var listed = await Components.ListComponentsAsync(new ListComponentsRequest { PageSize = 1 }, Ask.InTime);
+        var listed = await Components.ListComponentsAsync(new ListComponentsRequest { PageSize = 1 }, TestCalls.WithDeadline);
         Assert.Equal(("api", "api"), (Assert.Single(listed.Components).Name, listed.NextPageToken));
-        listed = await Components.ListComponentsAsync(new ListComponentsRequest { PageSize = 1_000, PageToken = "api" }, Ask.InTime);
+        listed = await Components.ListComponentsAsync(new ListComponentsRequest { PageSize = 1_000, PageToken = "api" }, TestCalls.WithDeadline);
         Assert.Contains(listed.Components, item => item.Name == "web" && item.Version == 2);
         Assert.Equal("", listed.NextPageToken);
 
-        await Components.ChangeComponentAsync(new ChangeComponentRequest { Target = "web", Change = "stop" }, Ask.InTime);
-        var shown = await Components.GetComponentAsync(new GetComponentRequest { Name = "web" }, Ask.InTime);
+        await Components.ChangeComponentAsync(new ChangeComponentRequest { Target = "web", Change = "stop" }, TestCalls.WithDeadline);
+        var shown = await Components.GetComponentAsync(new GetComponentRequest { Name = "web" }, TestCalls.WithDeadline);
         Assert.True(shown.Component.Stopped);
-        await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "web", IfVersion = 2 }, Ask.InTime);
-        await Ask.RefusedAsync(StatusCode.NotFound, async () => await Components.GetComponentAsync(new GetComponentRequest { Name = "web" }, Ask.InTime));
+        await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "web", IfVersion = 2 }, TestCalls.WithDeadline);
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Components.GetComponentAsync(new GetComponentRequest { Name = "web" }, TestCalls.WithDeadline));
     }
 
     [Fact]
-    public async Task A_host_name_that_another_component_has_is_named_with_it()
+    public async Task A_host_name_shared_with_another_component_is_reported()
     {
         const string settings = "command: [x]\nports: { http: 80 }\nroutes: { shared.example: http }\n";
         await Apply($"component: shared-a\n{settings}");
-        var plan = await Components.PlanComponentsAsync(new PlanComponentsRequest { Files = { new ComponentFile { Name = "test.yaml", Yaml = $"component: shared-b\n{settings}" } } }, Ask.InTime);
+        var plan = await Components.PlanComponentsAsync(new PlanComponentsRequest { Files = { new ComponentFile { Name = "test.yaml", Yaml = $"component: shared-b\n{settings}" } } }, TestCalls.WithDeadline);
 
         Assert.Contains("shared-a and shared-b have the same host name shared.example, so each gets a part of its requests.", plan.Notes);
-        await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "shared-a" }, Ask.InTime);
+        await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "shared-a" }, TestCalls.WithDeadline);
     }
 
     /// <summary>The first reply may be lost with the leader that sent it. The reply to the retry must be the same.</summary>
     [Fact]
-    public async Task An_apply_that_is_sent_again_says_what_it_changed()
+    public async Task A_retried_apply_reports_the_original_changes()
     {
         await Apply("component: again\ncommand: [/bin/again]\n---\ncomponent: same\ncommand: [x]\n");
         var request = new ApplyComponentsRequest
@@ -60,37 +60,37 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
             Files = { new ComponentFile { Name = "test.yaml", Yaml = "component: again\ncommand: [/bin/again]\ncount: 3\n---\ncomponent: brand-new\ncommand: [x]\n---\ncomponent: same\ncommand: [x]\n" } },
         };
 
-        var first = await Components.ApplyComponentsAsync(request, Ask.InTime);
+        var first = await Components.ApplyComponentsAsync(request, TestCalls.WithDeadline);
         await Apply("component: again\ncommand: [/bin/again]\ncount: 4\n");
-        var second = await Components.ApplyComponentsAsync(request, Ask.InTime);
+        var second = await Components.ApplyComponentsAsync(request, TestCalls.WithDeadline);
 
         Assert.Equal(["changed", "new", "unchanged"], first.Components.Select(diff => diff.Change));
         Assert.Equal(first, second);
     }
 
     [Fact]
-    public async Task Each_fault_of_a_file_is_told_with_its_place_and_nothing_is_changed()
+    public async Task Each_error_in_a_file_is_reported_with_its_position_and_nothing_is_changed()
     {
         var before = Node.Session.Store.Read().State.Running;
-        var refusal = await Ask.RefusedAsync(StatusCode.InvalidArgument, () => Apply("component: ok\ncommand: [x]\n---\ncomponent: bad\ncomand: [x]\nhome: no\n"));
-        Assert.Contains("test.yaml:5:1: ", refusal.Status.Detail, StringComparison.Ordinal);
-        Assert.Contains("test.yaml:6:7: ", refusal.Status.Detail, StringComparison.Ordinal);
+        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () => Apply("component: ok\ncommand: [x]\n---\ncomponent: bad\ncomand: [x]\nhome: no\n"));
+        Assert.Contains("test.yaml:5:1: ", rejection.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("test.yaml:6:7: ", rejection.Status.Detail, StringComparison.Ordinal);
         Assert.Same(before, Node.Session.Store.Read().State.Running);
-        await Ask.RefusedAsync(StatusCode.InvalidArgument, async () => await Components.PlanComponentsAsync(new PlanComponentsRequest(), Ask.InTime));
+        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await Components.PlanComponentsAsync(new PlanComponentsRequest(), TestCalls.WithDeadline));
     }
 
     [Fact]
-    public async Task What_a_node_knows_by_itself_of_an_instance_is_explained_without_a_leader()
+    public async Task An_instance_is_explained_from_local_state_without_a_leader()
     {
         await Apply("component: told\ncommand: [/bin/told]\n");
         var request = new ExplainInstanceRequest { Instance = "told/0", Mode = new ReadMode { Stale = true } };
-        var reply = await Components.ExplainInstanceAsync(request, Ask.InTime);
+        var reply = await Components.ExplainInstanceAsync(request, TestCalls.WithDeadline);
         Assert.Equal(("told/0", true), (reply.Instance.Id, reply.Info.Stale));
         Assert.Contains("only the leader", Assert.Single(reply.Next), StringComparison.Ordinal);
         request.Instance = "told/7";
-        await Ask.RefusedAsync(StatusCode.NotFound, async () => await Components.ExplainInstanceAsync(request, Ask.InTime));
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Components.ExplainInstanceAsync(request, TestCalls.WithDeadline));
         request.Instance = "nobody/0";
-        await Ask.RefusedAsync(StatusCode.NotFound, async () => await Components.ExplainInstanceAsync(request, Ask.InTime));
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Components.ExplainInstanceAsync(request, TestCalls.WithDeadline));
     }
 
     [Theory]
@@ -99,43 +99,43 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
     [InlineData("nobody/0", "stop", StatusCode.InvalidArgument)]
     [InlineData("no body", "stop", StatusCode.InvalidArgument)]
     [InlineData("nobody", "dance", StatusCode.InvalidArgument)]
-    public async Task What_cannot_be_changed_is_refused(string target, string change, StatusCode expected) =>
-        await Ask.RefusedAsync(expected, async () => await Components.ChangeComponentAsync(new ChangeComponentRequest { Target = target, Change = change }, Ask.InTime));
+    public async Task An_invalid_change_is_rejected(string target, string change, StatusCode expected) =>
+        await TestCalls.AssertRejectedAsync(expected, async () => await Components.ChangeComponentAsync(new ChangeComponentRequest { Target = target, Change = change }, TestCalls.WithDeadline));
 
     [Fact]
-    public async Task A_condition_is_for_one_component_and_is_kept()
+    public async Task A_version_condition_applies_to_a_single_component_and_is_enforced()
     {
         const string two = "component: p\ncommand: [x]\n---\ncomponent: q\ncommand: [x]\n";
-        await Ask.RefusedAsync(StatusCode.InvalidArgument, () => Apply(two, ifVersion: 0));
+        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () => Apply(two, ifVersion: 0));
         await Apply("component: p\ncommand: [x]\n", ifVersion: 0);
-        await Ask.RefusedAsync(StatusCode.FailedPrecondition, () => Apply("component: p\ncommand: [y]\n", ifVersion: 0));
+        await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, () => Apply("component: p\ncommand: [y]\n", ifVersion: 0));
     }
 
     [Fact]
-    public async Task A_former_version_comes_back_as_a_new_one()
+    public async Task A_rollback_restores_a_previous_version_as_a_new_one()
     {
         await Apply("component: back\ncommand: [/bin/one]\n");
         await Apply("component: back\ncommand: [/bin/two]\n");
-        var history = await Components.GetComponentHistoryAsync(new GetComponentHistoryRequest { Name = "back" }, Ask.InTime);
+        var history = await Components.GetComponentHistoryAsync(new GetComponentHistoryRequest { Name = "back" }, TestCalls.WithDeadline);
         Assert.Equal([2, 1], history.Versions.Select(item => item.Version));
         Assert.Equal(1, history.RollbackTo);
         Assert.Equal(("command", "component apply"), (history.Versions[0].Fields.Single().Path, history.Versions[0].Cause));
 
-        var former = new FormerVersion { Component = "back", Version = 1 };
-        var plan = await Components.PlanComponentsAsync(new PlanComponentsRequest { Former = former }, Ask.InTime);
+        var previous = new FormerVersion { Component = "back", Version = 1 };
+        var plan = await Components.PlanComponentsAsync(new PlanComponentsRequest { Former = previous }, TestCalls.WithDeadline);
         Assert.Equal(("""["/bin/one"]""", 2L), (plan.Components.Single().Fields.Single().New, plan.Versions.Single()));
-        var reply = await Components.ApplyComponentsAsync(new ApplyComponentsRequest { Former = former, SeenVersions = { plan.Versions } }, Ask.InTime);
+        var reply = await Components.ApplyComponentsAsync(new ApplyComponentsRequest { Former = previous, SeenVersions = { plan.Versions } }, TestCalls.WithDeadline);
         Assert.Equal((3L, "changed"), (reply.Versions.Single(), reply.Components.Single().Change));
 
-        history = await Components.GetComponentHistoryAsync(new GetComponentHistoryRequest { Name = "back" }, Ask.InTime);
+        history = await Components.GetComponentHistoryAsync(new GetComponentHistoryRequest { Name = "back" }, TestCalls.WithDeadline);
         Assert.Equal(("component rollback to version 1", 2L), (history.Versions[0].Cause, history.RollbackTo));
-        former.Version = 9;
-        await Ask.RefusedAsync(StatusCode.NotFound, async () => await Components.ApplyComponentsAsync(new ApplyComponentsRequest { Former = former }, Ask.InTime));
-        await Ask.RefusedAsync(StatusCode.NotFound, async () => await Components.GetComponentHistoryAsync(new GetComponentHistoryRequest { Name = "nobody" }, Ask.InTime));
+        previous.Version = 9;
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Components.ApplyComponentsAsync(new ApplyComponentsRequest { Former = previous }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Components.GetComponentHistoryAsync(new GetComponentHistoryRequest { Name = "nobody" }, TestCalls.WithDeadline));
     }
 
     [Fact]
-    public async Task A_version_whose_artifact_is_gone_does_not_come_back()
+    public async Task A_version_whose_artifact_is_gone_cannot_be_restored()
     {
         var json = Model.Components.SpecJson.Write(new Model.Components.ComponentSpec
         {
@@ -144,35 +144,35 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         await Commit(envelope => envelope.PutComponent = new PutComponent { Writes = { new ComponentWrite { Name = "gone", SpecJson = json } } });
         await Apply("component: gone\ncommand: [/bin/x]\n");
         var request = new ApplyComponentsRequest { Former = new FormerVersion { Component = "gone", Version = 1 } };
-        var refusal = await Ask.RefusedAsync(StatusCode.FailedPrecondition, async () => await Components.ApplyComponentsAsync(request, Ask.InTime));
-        Assert.Contains("its artifact x is gone", refusal.Status.Detail, StringComparison.Ordinal);
+        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () => await Components.ApplyComponentsAsync(request, TestCalls.WithDeadline));
+        Assert.Contains("its artifact x is gone", rejection.Status.Detail, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Of_two_who_apply_at_once_one_wins_and_the_other_hears_of_it()
+    public async Task Of_two_concurrent_applies_one_wins_and_the_other_gets_a_conflict()
     {
         const string mine = "component: race\ncommand: [/bin/mine]\n";
         const string theirs = "component: race\ncommand: [/bin/theirs]\n";
         await Apply("component: race\ncommand: [/bin/old]\n");
-        await Apply(theirs, seen: 1);
-        var refusal = await Ask.RefusedAsync(StatusCode.FailedPrecondition, () => Apply(mine, seen: 1));
-        Assert.Contains("component race has version 2, not 1", refusal.Status.Detail, StringComparison.Ordinal);
-        Assert.Equal("unchanged", (await Apply(theirs, seen: 1)).Components[0].Change);
+        await Apply(theirs, seenVersion: 1);
+        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, () => Apply(mine, seenVersion: 1));
+        Assert.Contains("component race has version 2, not 1", rejection.Status.Detail, StringComparison.Ordinal);
+        Assert.Equal("unchanged", (await Apply(theirs, seenVersion: 1)).Components[0].Change);
     }
 
     [Fact]
     public async Task Instances_and_routes_are_watched()
     {
         await Apply("component: site\ncommand: [/bin/site]\nports: { http: auto }\nroutes: { site.example: http }\n");
-        using var instances = Components.WatchInstances(new WatchInstancesRequest { Component = "site" }, Ask.InTime);
-        using var components = Components.WatchComponents(new WatchComponentsRequest { Names = { "site", "none" } }, Ask.InTime);
-        using var routes = Routes.WatchRoutes(new WatchRoutesRequest(), Ask.InTime);
-        Assert.Equal([("site", "has no node yet"), ("", "")], (await components.NextAsync(2)).Select(news => (news.Component?.Name ?? "", news.Component?.Instances[0].Missing ?? "")));
+        using var instances = Components.WatchInstances(new WatchInstancesRequest { Component = "site" }, TestCalls.WithDeadline);
+        using var components = Components.WatchComponents(new WatchComponentsRequest { Names = { "site", "none" } }, TestCalls.WithDeadline);
+        using var routes = Routes.WatchRoutes(new WatchRoutesRequest(), TestCalls.WithDeadline);
+        Assert.Equal([("site", "has no node yet"), ("", "")], (await components.NextAsync(2)).Select(change => (change.Component?.Name ?? "", change.Component?.Instances[0].Missing ?? "")));
         Assert.True((await instances.NextAsync(1))[0].Synced);
         Assert.Empty(RouteOf((await routes.NextAsync(1))[0]).Targets);
 
         var state = Node.Session.Store.Read().State;
-        var node = state.Nodes.Living.Single();
+        var node = state.Nodes.Active.Single();
         var placed = await Commit(envelope => envelope.Decide = new Decide
         {
             Decisions =
@@ -190,21 +190,21 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
             },
         });
         Assert.Empty(placed.Refused);
-        var told = (await instances.NextAsync(1))[0].Instance;
-        Assert.Equal(("site/0", "n1", "pending", "the only node", 21_000), (told.Id, told.Node, told.State, told.Reason, told.Ports["http"]));
+        var instance = (await instances.NextAsync(1))[0].Instance;
+        Assert.Equal(("site/0", "n1", "pending", "the only node", 21_000), (instance.Id, instance.Node, instance.State, instance.Reason, instance.Ports["http"]));
 
         await Commit(envelope => envelope.RecordStatuses = new RecordStatuses
         {
             Nodes = { new NodeStatuses { NodeId = node.Id.Value, Statuses = { new StatusRecord { Component = "site", Generation = placed.Index, SpecVersion = 1, State = "healthy" } } } },
         });
-        told = (await instances.NextAsync(1))[0].Instance;
-        Assert.Equal(("healthy", "", false), (told.State, told.Detail, told.Outdated));
+        instance = (await instances.NextAsync(1))[0].Instance;
+        Assert.Equal(("healthy", "", false), (instance.State, instance.Detail, instance.Outdated));
         Assert.Equal(("site/0", 21_000), RouteOf((await routes.NextAsync(1))[0]).Targets.Select(target => (target.Instance, target.Port)).Single());
-        Assert.Single(RouteOf(await Routes.ListRoutesAsync(new ListRoutesRequest(), Ask.InTime)).Targets);
+        Assert.Single(RouteOf(await Routes.ListRoutesAsync(new ListRoutesRequest(), TestCalls.WithDeadline)).Targets);
 
-        await Components.ChangeComponentAsync(new ChangeComponentRequest { Target = "site/0", Change = "restart" }, Ask.InTime);
-        told = (await instances.NextAsync(1))[0].Instance;
-        Assert.Equal(("healthy", "its node has not applied the latest assignment yet", true), (told.State, told.Detail, told.Outdated));
+        await Components.ChangeComponentAsync(new ChangeComponentRequest { Target = "site/0", Change = "restart" }, TestCalls.WithDeadline);
+        instance = (await instances.NextAsync(1))[0].Instance;
+        Assert.Equal(("healthy", "its node has not applied the latest assignment yet", true), (instance.State, instance.Detail, instance.Outdated));
 
         // Changes in quick succession may be merged into one message.
         for (var missing = "?"; missing != "is healthy on n1 (its node has not applied the latest assignment yet)";)
@@ -212,13 +212,13 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
             missing = (await components.NextAsync(1))[0].Component.Instances[0].Missing;
         }
 
-        await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "site" }, Ask.InTime);
+        await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "site" }, TestCalls.WithDeadline);
         Assert.True((await components.NextAsync(1))[0].Component.Deleting);
     }
 
     private static Route RouteOf(ListRoutesReply reply) => reply.Routes.Single(route => route.Host == "site.example");
 
-    private async Task<ApplyComponentsReply> Apply(string yaml, long? ifVersion = null, long? seen = null)
+    private async Task<ApplyComponentsReply> Apply(string yaml, long? ifVersion = null, long? seenVersion = null)
     {
         var request = new ApplyComponentsRequest { Files = { new ComponentFile { Name = "test.yaml", Yaml = yaml } } };
         if (ifVersion is { } version)
@@ -226,9 +226,9 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
             request.IfVersion = version;
         }
 
-        request.SeenVersions.AddRange(seen is { } shown ? [shown] : []);
+        request.SeenVersions.AddRange(seenVersion is { } shown ? [shown] : []);
 
-        return await Components.ApplyComponentsAsync(request, Ask.InTime);
+        return await Components.ApplyComponentsAsync(request, TestCalls.WithDeadline);
     }
 
     private Task<CommandReply> Commit(Action<CommandEnvelope> fill)

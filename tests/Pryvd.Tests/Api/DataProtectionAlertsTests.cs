@@ -19,7 +19,7 @@ public sealed class DataProtectionAlertsTests
     public void A_failover_that_lost_writes_is_an_alert_for_a_day(string snapshotMs, string shutdownMs, int hoursLater, bool isAlert)
     {
         var world = new PlanWorld();
-        world.PutComponent(TestSpec.Of("core", 1));
+        world.PutComponent(TestSpec.Create("core", 1));
         var job = new Job
         {
             Id = 1,

@@ -26,42 +26,42 @@ public sealed class DiscoveryTests(OneNode cluster) : IClassFixture<OneNode>, ID
         var found = await MachinesAsync("hosts");
         Assert.Equal([("db-1", "", false), ("web-1", "web", true)], found.Select(machine => (machine.Name, machine.Group, machine.Commissioned)));
         Assert.Equal(new Dictionary<string, string> { ["disk"] = "ssd", ["role"] = "web" }, found[1].Tags.ToDictionary());
-        Assert.Contains("source hosts lists", (await Ask.RefusedAsync(StatusCode.NotFound, async () => await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "db-1" }, Ask.InTime))).Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("source hosts lists", (await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "db-1" }, TestCalls.WithDeadline))).Status.Detail, StringComparison.Ordinal);
 
         File.Delete(path);
-        await Within.UntilAsync(() => Node.Session.Store.Read().State.Sources["hosts"].Problem.Length > 0);
+        await Within.UntilAsync(() => Node.Session.Store.Read().State.Sources["hosts"].Error.Length > 0);
         Assert.Equal(found, await MachinesAsync("hosts"));
         Assert.Contains(Node.Log.Lines, line => line.Contains("Discovery source \\\"hosts\\\"", StringComparison.Ordinal));
 
         await File.WriteAllTextAsync(path, "web-1\n");
         await Within.UntilAsync(async () => (await MachinesAsync("hosts")).Any(machine => machine is { Name: "n1", Joined: true, MissingSinceMs: > 0 }));
-        Assert.Equal("ready", (await Node.Nodes.ListNodesAsync(new ListNodesRequest(), Ask.InTime)).Nodes.Single().State);
+        Assert.Equal("ready", (await Node.Nodes.ListNodesAsync(new ListNodesRequest(), TestCalls.WithDeadline)).Nodes.Single().State);
 
-        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.discovery.hosts" }, Ask.InTime);
+        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.discovery.hosts" }, TestCalls.WithDeadline);
         await Within.UntilAsync(async () => (await MachinesAsync("hosts")).Count == 0);
     }
 
     [Fact]
-    public async Task A_source_that_stays_broken_is_asked_again_and_said_once()
+    public async Task A_source_that_stays_broken_is_retried_and_reported_once()
     {
         using var broken = new TcpListener(IPAddress.Loopback, 0);
         broken.Start();
         await SetAsync("broken", $$"""{"http": "http://{{broken.LocalEndpoint}}/", "every": "1s"}""");
 
         // The client may retry a lost connection immediately, so four connections do not always mean four polls.
-        for (var asked = 0; asked < 4 || (await EventsAsync()).Count == 0; asked++)
+        for (var connections = 0; connections < 4 || (await EventsAsync()).Count == 0; connections++)
         {
-            (await broken.AcceptTcpClientAsync().WaitAsync(Within.Patience)).Dispose();
+            (await broken.AcceptTcpClientAsync().WaitAsync(Within.DefaultTimeout)).Dispose();
         }
 
         Assert.Equal("source.problem", Assert.Single(await EventsAsync()).Kind);
         Assert.Single(Node.Log.Lines, line => line.Contains("Discovery source \\\"broken\\\"", StringComparison.Ordinal));
 
-        async Task<IReadOnlyList<Event>> EventsAsync() => (await Node.Events.ListEventsAsync(new ListEventsRequest { Subject = "source/broken" }, Ask.InTime)).Events;
+        async Task<IReadOnlyList<Event>> EventsAsync() => (await Node.Events.ListEventsAsync(new ListEventsRequest { Subject = "source/broken" }, TestCalls.WithDeadline)).Events;
     }
 
-    private async Task SetAsync(string name, string json) => await Node.Vars.SetVarsAsync(Ask.Set("cluster", "pryvd.discovery." + name, json), Ask.InTime);
+    private async Task SetAsync(string name, string json) => await Node.Vars.SetVarsAsync(TestCalls.Set("cluster", "pryvd.discovery." + name, json), TestCalls.WithDeadline);
 
     private async Task<List<Machine>> MachinesAsync(string source) =>
-        [.. (await Node.Nodes.ListNodesAsync(new ListNodesRequest(), Ask.InTime)).Machines.Where(machine => machine.Source == source)];
+        [.. (await Node.Nodes.ListNodesAsync(new ListNodesRequest(), TestCalls.WithDeadline)).Machines.Where(machine => machine.Source == source)];
 }

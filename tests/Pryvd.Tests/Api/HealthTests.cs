@@ -32,5 +32,5 @@ public sealed class HealthTests
     }
 
     private static async Task<ServingStatus> CheckAsync(HealthClient client) =>
-        (await client.CheckAsync(new HealthCheckRequest(), Ask.InTime)).Status;
+        (await client.CheckAsync(new HealthCheckRequest(), TestCalls.WithDeadline)).Status;
 }

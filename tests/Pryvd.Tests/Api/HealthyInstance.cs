@@ -19,9 +19,9 @@ internal static class HealthyInstance
     public static async Task PutAsync(TestNode node, string component, string more, int port, int count = 1, string on = "n1")
     {
         var file = new ComponentFile { Name = "test.yaml", Yaml = $"component: {component}\ncommand: [/bin/x]\ncount: {count}\nports: {{ http: auto }}\n{more}" };
-        await new Components.ComponentsClient(node.Channel).ApplyComponentsAsync(new ApplyComponentsRequest { Files = { file } }, Ask.InTime);
-        var self = node.Session.Store.Read().State.Nodes.Living.Single(item => item.Name == on);
-        var places = Enumerable.Range(0, count).Select(ordinal => new Decision
+        await new Components.ComponentsClient(node.Channel).ApplyComponentsAsync(new ApplyComponentsRequest { Files = { file } }, TestCalls.WithDeadline);
+        var self = node.Session.Store.Read().State.Nodes.Active.Single(item => item.Name == on);
+        var placements = Enumerable.Range(0, count).Select(ordinal => new Decision
         {
             Component = component,
             Ordinal = ordinal,
@@ -32,7 +32,7 @@ internal static class HealthyInstance
             ComponentVersion = 1,
             NodeChanged = self.Changed.Value,
         });
-        var placed = await CommitAsync(node, envelope => envelope.Decide = new Decide { Decisions = { places } });
+        var placed = await CommitAsync(node, envelope => envelope.Decide = new Decide { Decisions = { placements } });
         Assert.Empty(placed.Refused);
         var healthy = Enumerable.Range(0, count).Select(ordinal => new StatusRecord { Component = component, Ordinal = ordinal, Generation = placed.Index, SpecVersion = 1, State = "healthy" });
         await CommitAsync(node, envelope => envelope.RecordStatuses = new RecordStatuses { Nodes = { new NodeStatuses { NodeId = self.Id.Value, Statuses = { healthy } } } });

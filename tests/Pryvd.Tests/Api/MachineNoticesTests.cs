@@ -9,22 +9,22 @@ namespace Pryvd.Tests.Api;
 public sealed class MachineNoticesTests
 {
     [Fact]
-    public void A_certificate_that_several_proxies_show_is_one_notice_and_an_outage_once_it_has_ended()
+    public void A_certificate_served_by_several_proxies_is_one_notice_and_an_outage_once_it_has_expired()
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
         world.AddNode("n2", new NodeCapacity(8_000, 8_000));
         var end = new DateTimeOffset(2027, 1, 5, 0, 0, 0, TimeSpan.Zero);
         var state = world.State;
-        foreach (var node in world.State.Nodes.Living)
+        foreach (var node in world.State.Nodes.Active)
         {
-            var said = NodeWarnings.From([new NodeWarning(NodeWarningKind.HttpsCertificateExpiring, "www.example.com", end.ToUnixTimeMilliseconds())]);
-            state = state with { Nodes = state.Nodes.Put(node with { ReportedWarnings = said, Certificate = node.Certificate with { NotAfterMs = long.MaxValue } }) };
+            var tags = NodeWarnings.From([new NodeWarning(NodeWarningKind.HttpsCertificateExpiring, "www.example.com", end.ToUnixTimeMilliseconds())]);
+            state = state with { Nodes = state.Nodes.Put(node with { ReportedWarnings = tags, Certificate = node.Certificate with { NotAfterMs = long.MaxValue } }) };
         }
 
-        var early = Assert.Single(NoticeList.Shown(MachineNotices.Of(state, end.AddDays(-3).ToUnixTimeMilliseconds())));
+        var early = Assert.Single(NoticeList.Limit(MachineNotices.Collect(state, end.AddDays(-3).ToUnixTimeMilliseconds())));
         Assert.StartsWith("The HTTPS certificate of www.example.com expires on 2027-01-05 and was not renewed", early.Text, StringComparison.Ordinal);
-        var late = Assert.Single(NoticeList.Shown(MachineNotices.Of(state, end.AddDays(1).ToUnixTimeMilliseconds())));
+        var late = Assert.Single(NoticeList.Limit(MachineNotices.Collect(state, end.AddDays(1).ToUnixTimeMilliseconds())));
         Assert.Equal((false, true), (early.IsOutage, late.IsOutage));
     }
 }

@@ -19,9 +19,9 @@ internal sealed class NoWorkloads : IWorkloads
 
     public Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel) => throw NoComponents();
 
-    public Task RunProgramAsync(ProgramOrder order, IAsyncStreamReader<ProgramInput> from, IServerStreamWriter<ProgramOutput> to, CancellationToken over) => throw NoComponents();
+    public Task ExecAsync(ProgramOrder order, IAsyncStreamReader<ProgramInput> from, IServerStreamWriter<ProgramOutput> to, CancellationToken over) => throw NoComponents();
 
-    public Task EndRunsAsync() => Task.CompletedTask;
+    public Task StopAllRunsAsync() => Task.CompletedTask;
 
     public Task<string> CheckBackupRepositoryAsync(CancellationToken cancel) => Task.FromResult("");
 

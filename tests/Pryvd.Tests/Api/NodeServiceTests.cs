@@ -11,9 +11,9 @@ public sealed class NodeServiceTests(OneNode cluster) : IClassFixture<OneNode>
     [Fact]
     public async Task A_node_is_found_by_name_and_by_id_with_its_history()
     {
-        var listed = Assert.Single((await Node.Nodes.ListNodesAsync(new ListNodesRequest(), Ask.InTime)).Nodes);
-        var byName = await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, Ask.InTime);
-        var byId = await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = listed.Id }, Ask.InTime);
+        var listed = Assert.Single((await Node.Nodes.ListNodesAsync(new ListNodesRequest(), TestCalls.WithDeadline)).Nodes);
+        var byName = await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, TestCalls.WithDeadline);
+        var byId = await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = listed.Id }, TestCalls.WithDeadline);
 
         Assert.Equal(byName.Node, byId.Node);
         Assert.Equal(("n1", "ready", Node.Host.Address, "dc1"), (byName.Node.Name, byName.Node.State, byName.Node.Address, byName.Node.Datacenter));
@@ -29,26 +29,26 @@ public sealed class NodeServiceTests(OneNode cluster) : IClassFixture<OneNode>
     public async Task An_unknown_node_is_refused_by_every_method(string node, StatusCode expected)
     {
         var tag = new TagNodeRequest { Node = node, Set = { ["a"] = "b" } };
-        await Ask.RefusedAsync(expected, async () => await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = node }, Ask.InTime));
-        await Ask.RefusedAsync(expected, async () => await Node.Nodes.TagNodeAsync(tag, Ask.InTime));
-        await Ask.RefusedAsync(expected, async () => await Node.Nodes.DecommissionNodeAsync(new DecommissionNodeRequest { Node = node }, Ask.InTime));
+        await TestCalls.AssertRejectedAsync(expected, async () => await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = node }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(expected, async () => await Node.Nodes.TagNodeAsync(tag, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(expected, async () => await Node.Nodes.DecommissionNodeAsync(new DecommissionNodeRequest { Node = node }, TestCalls.WithDeadline));
     }
 
     [Fact]
-    public async Task What_is_given_at_commissioning_is_remembered_for_the_name()
+    public async Task Commissioning_settings_are_stored_for_the_node_name()
     {
         var request = new CommissionNodeRequest { Name = "n7", Group = "db", Tags = { ["disk"] = "nvme" }, Vars = { ["port"] = "5432" } };
-        Assert.Equal([1], (await Node.Nodes.CommissionNodeAsync(request, Ask.InTime)).Versions);
-        await Node.Vars.SetVarsAsync(Ask.Set("group/db", "engine", "\"pg\""), Ask.InTime);
+        Assert.Equal([1], (await Node.Nodes.CommissionNodeAsync(request, TestCalls.WithDeadline)).Versions);
+        await Node.Vars.SetVarsAsync(TestCalls.Set("group/db", "engine", "\"pg\""), TestCalls.WithDeadline);
 
-        var sees = await Node.Vars.ResolveVarsAsync(new ResolveVarsRequest { Node = "n7" }, Ask.InTime);
-        Assert.Equal([("engine", "group/db"), ("port", "node/n7")], sees.Vars.Select(item => (item.Var.Key, item.Var.Scope)));
+        var resolved = await Node.Vars.ResolveVarsAsync(new ResolveVarsRequest { Node = "n7" }, TestCalls.WithDeadline);
+        Assert.Equal([("engine", "group/db"), ("port", "node/n7")], resolved.Vars.Select(item => (item.Var.Key, item.Var.Scope)));
         var remembered = Node.Session.Store.Read().State.Commissioned["n7"];
         Assert.Equal(("db", "nvme"), (remembered.Group, remembered.Tags.Items["disk"]));
     }
 
     [Fact]
-    public async Task What_cannot_be_remembered_is_refused()
+    public async Task Invalid_commissioning_settings_are_rejected()
     {
         var bad = new[]
         {
@@ -59,38 +59,38 @@ public sealed class NodeServiceTests(OneNode cluster) : IClassFixture<OneNode>
         };
         foreach (var request in bad)
         {
-            await Ask.RefusedAsync(StatusCode.InvalidArgument, async () => await Node.Nodes.CommissionNodeAsync(request, Ask.InTime));
+            await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await Node.Nodes.CommissionNodeAsync(request, TestCalls.WithDeadline));
         }
 
         Assert.False(Node.Session.Store.Read().State.Commissioned.ContainsKey("n8"));
     }
 
     [Fact]
-    public async Task M12_duties_are_tags_with_fixed_words()
+    public async Task M12_duties_are_tags_with_fixed_names_and_values()
     {
-        Assert.Equal(["manager", "worker"], (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, Ask.InTime)).Node.Duties);
-        await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Set = { ["duty.router"] = "yes", ["duty.worker"] = "no" } }, Ask.InTime);
-        Assert.Equal(["manager", "router"], (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, Ask.InTime)).Node.Duties);
-        await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Remove = { "duty.router", "duty.worker" } }, Ask.InTime);
+        Assert.Equal(["manager", "worker"], (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, TestCalls.WithDeadline)).Node.Duties);
+        await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Set = { ["duty.router"] = "yes", ["duty.worker"] = "no" } }, TestCalls.WithDeadline);
+        Assert.Equal(["manager", "router"], (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, TestCalls.WithDeadline)).Node.Duties);
+        await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Remove = { "duty.router", "duty.worker" } }, TestCalls.WithDeadline);
 
         foreach (var (key, value, expected) in new[] { ("duty.log", "yes", "Did you mean 'duty.logs'?"), ("duty.logs", "on", "yes or no, not 'on'") })
         {
-            var refusal = await Ask.RefusedAsync(StatusCode.InvalidArgument, async () => await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Set = { [key] = value } }, Ask.InTime));
-            Assert.Contains(expected, refusal.Status.Detail);
+            var rejection = await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Set = { [key] = value } }, TestCalls.WithDeadline));
+            Assert.Contains(expected, rejection.Status.Detail);
         }
 
-        var last = await Ask.RefusedAsync(StatusCode.FailedPrecondition, async () => await Node.Nodes.CommissionNodeAsync(new CommissionNodeRequest { Name = "n1", Tags = { ["duty.manager"] = "no" } }, Ask.InTime));
+        var last = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () => await Node.Nodes.CommissionNodeAsync(new CommissionNodeRequest { Name = "n1", Tags = { ["duty.manager"] = "no" } }, TestCalls.WithDeadline));
         Assert.Contains("the only manager", last.Status.Detail);
     }
 
     [Fact]
     public async Task Tags_are_set_and_removed_and_a_watch_shows_it()
     {
-        using var watch = Node.Nodes.WatchNodes(new WatchNodesRequest(), Ask.InTime);
+        using var watch = Node.Nodes.WatchNodes(new WatchNodesRequest(), TestCalls.WithDeadline);
         var start = (await watch.NextAsync(1))[0];
-        await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Set = { ["zone"] = "a" } }, Ask.InTime);
-        await Node.Nodes.CommissionNodeAsync(new CommissionNodeRequest { Name = "n9" }, Ask.InTime);
-        await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Remove = { "zone" } }, Ask.InTime);
+        await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Set = { ["zone"] = "a" } }, TestCalls.WithDeadline);
+        await Node.Nodes.CommissionNodeAsync(new CommissionNodeRequest { Name = "n9" }, TestCalls.WithDeadline);
+        await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Remove = { "zone" } }, TestCalls.WithDeadline);
         var changes = new List<NodeChange>();
         while (changes.LastOrDefault() is not { } last || last.Node.Tags.ContainsKey("zone"))
         {
@@ -99,10 +99,10 @@ public sealed class NodeServiceTests(OneNode cluster) : IClassFixture<OneNode>
         }
 
         Assert.All(changes, change => Assert.False(change.Removed));
-        using var resumed = Node.Nodes.WatchNodes(new WatchNodesRequest { Since = start.Position }, Ask.InTime);
+        using var resumed = Node.Nodes.WatchNodes(new WatchNodesRequest { Since = start.Position }, TestCalls.WithDeadline);
         Assert.Equal(changes[^1], (await resumed.NextAsync(1))[0]);
 
-        await Ask.RefusedAsync(StatusCode.NotFound, async () => await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Remove = { "zone" } }, Ask.InTime));
-        await Ask.RefusedAsync(StatusCode.InvalidArgument, async () => await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1" }, Ask.InTime));
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Remove = { "zone" } }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1" }, TestCalls.WithDeadline));
     }
 }

@@ -7,10 +7,10 @@ namespace Pryvd.Tests.Api;
 public sealed class NoticeListTests
 {
     [Fact]
-    public void Of_each_kind_the_first_ones_are_shown_and_the_others_counted()
+    public void The_first_notices_of_each_kind_are_shown_and_the_rest_are_counted()
     {
         var failing = Enumerable.Range(0, 500).Select(number => new Notice(AlertCode.InstanceDown, $"instance/web/{number}", $"web/{number} is failed.") { IsOutage = true });
-        var shown = NoticeList.Shown(failing.Append(new Notice(AlertCode.InstanceDown, "instance/db/0", "db/0 runs, but with its former file.")).Append(new Notice(AlertCode.DiskProblem, "node/n1", "The disk of n1 is full.")));
+        var shown = NoticeList.Limit(failing.Append(new Notice(AlertCode.InstanceDown, "instance/db/0", "db/0 runs, but with its former file.")).Append(new Notice(AlertCode.DiskProblem, "node/n1", "The disk of n1 is full.")));
 
         Assert.Equal(13, shown.Count);
         Assert.Equal("490 more instances or components need attention; 'pryvd component list' shows them.", shown[10].Text);
@@ -22,7 +22,7 @@ public sealed class NoticeListTests
     public void A_component_with_many_instances_hides_no_other()
     {
         var failing = Enumerable.Range(0, 500).Select(number => $"batch/{number}").Append("database/0").Select(name => new Notice(AlertCode.InstanceDown, $"instance/{name}", $"{name} is failed.") { IsOutage = true });
-        var shown = NoticeList.Shown(failing);
+        var shown = NoticeList.Limit(failing);
 
         Assert.Equal(["instance/database/0", ""], shown.Skip(9).Select(notice => notice.Subject));
         Assert.StartsWith("491 more ", shown[^1].Text, StringComparison.Ordinal);
@@ -36,5 +36,5 @@ public sealed class NoticeListTests
     [InlineData("backup instance/web/0", "backup of web/0")]
     [InlineData("job job/12", "job 12")]
     [InlineData("cluster cluster/voters", "voters")]
-    public void A_matter_that_is_over_has_a_name(string key, string name) => Assert.Equal(name, Notice.NameOf(key));
+    public void A_resolved_alert_has_a_name(string key, string name) => Assert.Equal(name, Notice.NameOf(key));
 }

@@ -8,7 +8,7 @@ public class RequestIdTests
 {
     /// <summary>Invariant 5: a request type that lacks the interface would be executed twice when it is retried.</summary>
     [Fact]
-    public void Every_request_with_an_id_counts_once()
+    public void Every_request_with_an_id_is_deduplicated()
     {
         var withId = typeof(SetVarsRequest).Assembly.GetTypes()
             .Where(type => type.Namespace == typeof(SetVarsRequest).Namespace && type.Name.EndsWith("Request", StringComparison.Ordinal))

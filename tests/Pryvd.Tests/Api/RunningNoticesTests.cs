@@ -12,11 +12,11 @@ namespace Pryvd.Tests.Api;
 public sealed class RunningNoticesTests
 {
     [Fact]
-    public void Status_names_instances_that_do_not_get_well_by_themselves_and_only_those()
+    public void Status_names_only_instances_that_do_not_recover_automatically()
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Of("core", 3));
+        world.PutComponent(TestSpec.Create("core", 3));
         world.Settle();
         Assert.Empty(All(world));
 
@@ -27,75 +27,75 @@ public sealed class RunningNoticesTests
         // An occasional failed check is not reported, but the second condition lasts until an operator fixes it.
         world.SetStatus(new InstanceId("core", 1), InstanceState.Unhealthy, "503");
         Assert.Empty(All(world));
-        world.SetStatus(new InstanceId("core", 1), InstanceState.Unhealthy, $"{StatusNotes.HasFormerUsers}no space left on device", StatusNote.RemovedUsersRemain);
-        Assert.Equal([$"core/1 is unhealthy: {StatusNotes.HasFormerUsers}no space left on device; 'pryvd component explain core/1' says more."], All(world));
+        world.SetStatus(new InstanceId("core", 1), InstanceState.Unhealthy, $"{StatusReasons.HasRemovedUsers}no space left on device", StatusReason.RemovedUsersRemain);
+        Assert.Equal([$"core/1 is unhealthy: {StatusReasons.HasRemovedUsers}no space left on device; 'pryvd component explain core/1' says more."], All(world));
     }
 
     [Fact]
-    public void Status_names_instances_that_run_with_a_former_file()
+    public void Status_names_instances_that_run_with_an_outdated_file()
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Of("core", 2));
+        world.PutComponent(TestSpec.Create("core", 2));
         world.Settle();
-        world.SetStatus(new InstanceId("core", 1), InstanceState.Healthy, $"file a.conf {StatusNotes.FormerFile}: line 1: there is no variable 'x'", StatusNote.FormerFile);
+        world.SetStatus(new InstanceId("core", 1), InstanceState.Healthy, $"file a.conf {StatusReasons.FormerFile}: line 1: there is no variable 'x'", StatusReason.FormerFile);
 
-        Assert.Equal([$"core/1 runs, but file a.conf {StatusNotes.FormerFile}: line 1: there is no variable 'x'"], All(world));
+        Assert.Equal([$"core/1 runs, but file a.conf {StatusReasons.FormerFile}: line 1: there is no variable 'x'"], All(world));
         Assert.Empty(Outages(world));
     }
 
     /// <summary>M14: the data on such a node is intact, and following the usual advice would lose it.</summary>
     [Theory]
-    [InlineData(TroubleKind.DiskFilling)]
-    [InlineData(TroubleKind.DiskFull)]
-    [InlineData(TroubleKind.DiskSlow)]
-    public void Nobody_is_told_to_give_up_a_node_whose_disk_is_in_trouble(TroubleKind kind)
+    [InlineData(NodeConditionKind.DiskFilling)]
+    [InlineData(NodeConditionKind.DiskFull)]
+    [InlineData(NodeConditionKind.DiskSlow)]
+    public void Status_does_not_advise_abandoning_a_node_with_a_disk_problem(NodeConditionKind kind)
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Of("core", 2, HomePolicy.Wait));
+        world.PutComponent(TestSpec.Create("core", 2, HomePolicy.Wait));
         world.Settle();
         world.SetSaved(new InstanceId("core", 0));
-        world.SetTrouble("n1", new NodeTrouble(kind, "The disk of n1 is in trouble."));
+        world.SetCondition("n1", new NodeCondition(kind, "The disk of n1 is in trouble."));
         world.SetState("n1", NodeState.Dead);
 
-        var said = All(world).Concat(Outages(world)).ToList();
-        Assert.Contains(said, line => line.Contains("The disk of n1 is in trouble.", StringComparison.Ordinal));
-        Assert.All(said, line => Assert.DoesNotMatch("decommission|--lost|forget-data|adopt|recover|accept-loss", line));
+        var notices = All(world).Concat(Outages(world)).ToList();
+        Assert.Contains(notices, line => line.Contains("The disk of n1 is in trouble.", StringComparison.Ordinal));
+        Assert.All(notices, line => Assert.DoesNotMatch("decommission|--lost|forget-data|adopt|recover|accept-loss", line));
     }
 
     /// <summary>M14: the copy has the node's certificate, which becomes invalid when the node is decommissioned.</summary>
     [Fact]
-    public void Nobody_is_told_to_give_up_a_node_whose_place_a_copy_can_take()
+    public void Status_does_not_advise_abandoning_a_node_that_a_clone_can_replace()
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Of("core", 1, HomePolicy.Wait));
+        world.PutComponent(TestSpec.Create("core", 1, HomePolicy.Wait));
         world.Settle();
         world.SetState("n1", NodeState.Dead);
-        var node = world.State.Nodes.Living.Single();
+        var node = world.State.Nodes.Active.Single();
         var state = world.State with { Nodes = world.State.Nodes.Put(node with { ReportedWarnings = NodeWarnings.From([new NodeWarning(NodeWarningKind.Cloned, "10.0.0.9:7411")]) }) };
 
         Assert.Equal(
             "n1 is dead; core/0 cannot run before it is back. If that machine is permanently down, run 'systemctl restart pryvd' on its copy at 10.0.0.9:7411 to let the copy take over. The data of instances will be as old as the copy.",
-            Assert.Single(RunningNotices.Of(state, world.Input.TimeMs)).Text);
+            Assert.Single(RunningNotices.Collect(state, world.Input.TimeMs)).Text);
     }
 
     [Fact]
-    public void Status_names_what_goes_on_with_the_data_of_an_older_disk_for_two_days()
+    public void Status_names_instances_that_run_on_data_from_an_older_disk_for_two_days()
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Of("core", 1, HomePolicy.Wait));
-        world.PutComponent(TestSpec.Of("any", 1));
+        world.PutComponent(TestSpec.Create("core", 1, HomePolicy.Wait));
+        world.PutComponent(TestSpec.Create("any", 1));
         world.Settle();
-        var node = world.State.Nodes.Living.Single();
+        var node = world.State.Nodes.Active.Single();
         var state = world.State with { Nodes = world.State.Nodes.Put(node with { OldDisk = new OldDisk(60_000, 120_000, new LogIndex(1_000_000)) }) };
 
         Assert.Equal(
             "n1 came back 60 s ago with its disk as it was on 1970-01-01 00:01 UTC. The cluster has no newer data of core/0, so it continues with the old data. If you have newer data, stop the component and copy the data into homes/core/0 on that node.",
-            MachineNotices.Of(state, 180_000).First().Text);
-        Assert.DoesNotContain(MachineNotices.Of(state, 120_000 + 49 * 3_600_000), notice => notice.Text.Contains("came back", StringComparison.Ordinal));
+            MachineNotices.Collect(state, 180_000).First().Text);
+        Assert.DoesNotContain(MachineNotices.Collect(state, 120_000 + 49 * 3_600_000), notice => notice.Text.Contains("came back", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -103,8 +103,8 @@ public sealed class RunningNoticesTests
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Of("core", 2, HomePolicy.Wait));
-        world.PutComponent(TestSpec.Of("any", 1));
+        world.PutComponent(TestSpec.Create("core", 2, HomePolicy.Wait));
+        world.PutComponent(TestSpec.Create("any", 1));
         world.Settle();
         world.SetState("n1", NodeState.Dead);
 
@@ -121,30 +121,30 @@ public sealed class RunningNoticesTests
     }
 
     [Fact]
-    public void Status_does_not_wait_for_what_has_run_once()
+    public void Status_ignores_a_finished_run_once_instance_on_a_dead_node()
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Of("setup", 1, HomePolicy.Wait) with { Checks = [RunOnce.Check] });
+        world.PutComponent(TestSpec.Create("setup", 1, HomePolicy.Wait) with { Checks = [RunOnce.Check] });
         world.Settle();
-        world.SetStatus(new InstanceId("setup", 0), InstanceState.Stopped, StatusNote.Done.Sentence());
+        world.SetStatus(new InstanceId("setup", 0), InstanceState.Stopped, StatusReason.Done.Sentence());
         world.SetState("n1", NodeState.Dead);
 
         Assert.Equal(["n1 is dead; no instance depends on it."], All(world));
     }
 
     [Fact]
-    public void Status_names_what_cannot_run_at_its_next_time()
+    public void Status_names_a_scheduled_instance_on_a_dead_node()
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Of("nightly", 1, HomePolicy.Wait) with { Checks = [RunOnce.Check], Schedule = new ScheduleSpec("0 3 * * *", "UTC") });
+        world.PutComponent(TestSpec.Create("nightly", 1, HomePolicy.Wait) with { Checks = [RunOnce.Check], Schedule = new ScheduleSpec("0 3 * * *", "UTC") });
         world.Settle();
         world.SetState("n1", NodeState.Dead);
-        var held = Assert.Single(world.State.Running.Assignments.All) with { Wanted = false };
-        var between = world.State with { Running = world.State.Running with { Assignments = world.State.Running.Assignments.Put(held) } };
+        var assignment = Assert.Single(world.State.Running.Assignments.All) with { Wanted = false };
+        var between = world.State with { Running = world.State.Running with { Assignments = world.State.Running.Assignments.Put(assignment) } };
 
-        Assert.StartsWith("n1 is dead; nightly/0 cannot run before it is back.", RunningNotices.Of(between, world.Input.TimeMs).Select(notice => notice.Text).First(), StringComparison.Ordinal);
+        Assert.StartsWith("n1 is dead; nightly/0 cannot run before it is back.", RunningNotices.Collect(between, world.Input.TimeMs).Select(notice => notice.Text).First(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -152,14 +152,14 @@ public sealed class RunningNoticesTests
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Of("hourly", 1) with { Checks = [RunOnce.Check], Schedule = new ScheduleSpec("0 * * * *", "UTC") });
+        world.PutComponent(TestSpec.Create("hourly", 1) with { Checks = [RunOnce.Check], Schedule = new ScheduleSpec("0 * * * *", "UTC") });
         world.Settle();
-        var held = Assert.Single(world.State.Running.Assignments.All) with { Wanted = false, SeenMs = 1_000 };
-        var between = world.State with { Running = world.State.Running with { Assignments = world.State.Running.Assignments.Put(held) } };
-        var due = RunTimes.Next(held.Spec.Schedule!, held.SeenMs)!.Value;
+        var assignment = Assert.Single(world.State.Running.Assignments.All) with { Wanted = false, ScheduleCheckedMs = 1_000 };
+        var between = world.State with { Running = world.State.Running with { Assignments = world.State.Running.Assignments.Put(assignment) } };
+        var due = CronSchedule.Next(assignment.Spec.Schedule!, assignment.ScheduleCheckedMs)!.Value;
 
-        Assert.Empty(RunningNotices.Of(between, due + 60_000));
-        var notice = Assert.Single(RunningNotices.Of(between, due + 600_000));
+        Assert.Empty(RunningNotices.Collect(between, due + 60_000));
+        var notice = Assert.Single(RunningNotices.Collect(between, due + 600_000));
         Assert.Equal((NoticeKind.Run, "hourly/0 was due 10 min ago and has not run; 'pryvd component explain hourly/0' says why. It runs once as soon as it can."), (notice.Kind, notice.Text));
     }
 
@@ -170,14 +170,14 @@ public sealed class RunningNoticesTests
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
         world.AddNode("n2", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Of("db", 1, HomePolicy.Wait) with { Replicas = 2, Exclusive = true });
+        world.PutComponent(TestSpec.Create("db", 1, HomePolicy.Wait) with { Replicas = 2, Exclusive = true });
         world.Settle();
         var primary = world.State.Running.Assignments.PrimaryOf(new InstanceId("db", 0))!;
         world.State.Running.Assignments.All.ToList().ForEach(copy => world.SetStatus(copy.Instance, InstanceState.Healthy));
         world.SetState(world.State.Nodes.Find(primary.Node)!.Name, NodeState.Dead);
         Assert.EndsWith("is dead and had the primary of db/0; another copy takes over.", Assert.Single(Outages(world)).Replace("db/0.1", "db/0", StringComparison.Ordinal), StringComparison.Ordinal);
 
-        world.Pass(TimeSpan.FromMinutes(1));
+        world.Advance(TimeSpan.FromMinutes(1));
         world.Settle();
 
         Assert.NotEqual(primary.Instance, world.State.Running.Assignments.PrimaryOf(new InstanceId("db", 0))!.Instance);
@@ -185,19 +185,19 @@ public sealed class RunningNoticesTests
     }
 
     [Fact]
-    public void Without_a_quorum_status_names_what_another_node_may_take_over()
+    public void Without_a_quorum_status_names_instances_that_may_fail_over()
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Of("core", 1, HomePolicy.Wait));
-        world.PutComponent(TestSpec.Of("any", 1));
+        world.PutComponent(TestSpec.Create("core", 1, HomePolicy.Wait));
+        world.PutComponent(TestSpec.Create("any", 1));
         world.Settle();
 
-        var notice = Assert.Single(RunningNotices.Leased(world.State, world.State.Nodes.Living.Single().Id));
+        var notice = Assert.Single(RunningNotices.Leased(world.State, world.State.Nodes.Active.Single().Id));
         Assert.StartsWith("any/0 stops on this node until there is a quorum again", notice.Text, StringComparison.Ordinal);
     }
 
-    private static IEnumerable<string> All(PlanWorld world) => RunningNotices.Of(world.State, world.Input.TimeMs).Select(notice => notice.Text);
+    private static IEnumerable<string> All(PlanWorld world) => RunningNotices.Collect(world.State, world.Input.TimeMs).Select(notice => notice.Text);
 
-    private static IEnumerable<string> Outages(PlanWorld world) => RunningNotices.Of(world.State, world.Input.TimeMs).Where(notice => notice.IsOutage).Select(notice => notice.Text);
+    private static IEnumerable<string> Outages(PlanWorld world) => RunningNotices.Collect(world.State, world.Input.TimeMs).Where(notice => notice.IsOutage).Select(notice => notice.Text);
 }

@@ -10,22 +10,22 @@ public sealed class SnapshotServiceTests(OneNode cluster) : IClassFixture<OneNod
     private TestNode Node => cluster.Node;
 
     [Fact]
-    public async Task A_snapshot_that_was_saved_under_writes_is_whole_and_has_all_that_was_acknowledged()
+    public async Task A_snapshot_saved_during_writes_is_intact_and_has_every_acknowledged_write()
     {
         using var folder = new TemporaryFolder();
         var value = $"\"{new string('x', 100_000)}\"";
         for (var i = 0; i < 10; i++)
         {
-            await Node.Vars.SetVarsAsync(Ask.Set("", $"s{i}", value), Ask.InTime);
+            await Node.Vars.SetVarsAsync(TestCalls.Set("", $"s{i}", value), TestCalls.WithDeadline);
         }
 
         var acknowledged = Node.Session.Store.Applied;
-        using var call = Node.Snapshots.SaveSnapshot(new SaveSnapshotRequest(), Ask.InTime);
+        using var call = Node.Snapshots.SaveSnapshot(new SaveSnapshotRequest(), TestCalls.WithDeadline);
         var writing = WriteAsync(50);
         var path = folder.In("state.snapshot");
         await using (var file = File.Create(path))
         {
-            while (await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Within.Patience))
+            while (await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Within.DefaultTimeout))
             {
                 var chunk = call.ResponseStream.Current;
                 Assert.Equal(file.Length, chunk.Offset);
@@ -45,7 +45,7 @@ public sealed class SnapshotServiceTests(OneNode cluster) : IClassFixture<OneNod
     {
         for (var i = 0; i < count; i++)
         {
-            await Node.Vars.SetVarsAsync(Ask.Set("", "meanwhile", $"{i}"), Ask.InTime);
+            await Node.Vars.SetVarsAsync(TestCalls.Set("", "meanwhile", $"{i}"), TestCalls.WithDeadline);
         }
     }
 }

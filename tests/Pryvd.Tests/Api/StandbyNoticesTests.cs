@@ -15,21 +15,21 @@ public sealed class StandbyNoticesTests
     public StandbyNoticesTests()
     {
         _world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        _world.PutComponent(TestSpec.Of("db", 2, HomePolicy.Wait));
+        _world.PutComponent(TestSpec.Create("db", 2, HomePolicy.Wait));
         _world.Settle();
     }
 
     [Fact]
     public void A_standby_is_recommended_once_there_is_a_second_node()
     {
-        Assert.Empty(StandbyNotices.Of(_world.State));
+        Assert.Empty(StandbyNotices.Collect(_world.State));
         _world.AddNode("n2", new NodeCapacity(8_000, 8_000));
-        Assert.StartsWith("The data of db/0 and 1 more is on only one machine", Assert.Single(StandbyNotices.Of(_world.State)).Text, StringComparison.Ordinal);
+        Assert.StartsWith("The data of db/0 and 1 more is on only one machine", Assert.Single(StandbyNotices.Collect(_world.State)).Text, StringComparison.Ordinal);
 
         _world.Set("pryvd.standby", "\"0s\"");
-        Assert.Empty(StandbyNotices.Of(_world.State));
+        Assert.Empty(StandbyNotices.Collect(_world.State));
         _world.Set("pryvd.standby", "\"5m\"");
         _world.Settle();
-        Assert.Empty(StandbyNotices.Of(_world.State));
+        Assert.Empty(StandbyNotices.Collect(_world.State));
     }
 }

@@ -39,7 +39,7 @@ public sealed class TestNode : IAsyncDisposable
     private TestNode(string name)
     {
         _loggers = new SerilogLoggerFactory(_log.Log);
-        _socket = SocketFile.Take(_folder.In("pryvd.sock"), null);
+        _socket = SocketFile.Acquire(_folder.In("pryvd.sock"), null);
         Host = new NodeHost(OptionsOf(name), Clock, _loggers.CreateLogger("pryvd"), () => NoWorkloads.Instance);
         Leader = new LeaderCalls(Host);
         Health = new NodeHealth(Host);
@@ -58,7 +58,7 @@ public sealed class TestNode : IAsyncDisposable
     internal InstanceCounts Counts { get; } = new();
 
     /// <summary>The metrics that instances would send over StatsD.</summary>
-    internal StatsdSeries Said { get; } = new();
+    internal StatsdSeries Statsd { get; } = new();
 
     internal string Socket => _socket.Path;
 
@@ -84,23 +84,23 @@ public sealed class TestNode : IAsyncDisposable
     internal Snapshots.SnapshotsClient Snapshots => new(Channel);
 
     /// <summary>Starts a node that is not in any cluster.</summary>
-    internal static async Task<TestNode> StartAsync(string name, WatchLimits? limits = null, bool withPort = false, StreamServer? streams = null, RemoteCallers? callers = null)
+    internal static async Task<TestNode> StartAsync(string name, WatchLimits? limits = null, bool withPort = false, StreamServer? streams = null, RemoteAccess? callers = null)
     {
         var node = new TestNode(name);
-        var artifacts = ArtifactStore.Of(node.Host);
+        var artifacts = ArtifactStore.Create(node.Host);
         new SessionTasks(node.Host, node.Leader, agent: null, () => []).Register();
         node._peers = await PeerListener.StartAsync(node._listen, node.Host, node.Leader, artifacts, streams ?? StreamServer.None, node.Health, node._log.Log);
-        var plain = new PlainConnections();
-        node._local = LocalListener.Build(node._socket, node.Host, node.Leader, artifacts, node.Health, node._log.Log, plain.Sort, limits);
+        var plain = new Http1ConnectionListener();
+        node._local = LocalListener.Build(node._socket, node.Host, node.Leader, artifacts, node.Health, node._log.Log, plain.RouteByProtocol, limits);
         node.Http = withPort ? FreePort() : null;
-        node._web = await WebServer.StartAsync(plain, node._local, new NodeMetrics(node.Host, node.Counts, node.Said), node.Http, node._log.Log, callers);
+        node._web = await WebServer.StartAsync(plain, node._local, new NodeMetrics(node.Host, node.Counts, node.Statsd), node.Http, node._log.Log, callers);
         await node._local.StartAsync();
         await node.Host.StartAsync();
         return node;
     }
 
     /// <summary>Starts the first node of a new cluster and waits until it is the leader.</summary>
-    internal static async Task<TestNode> InitAsync(WatchLimits? limits = null, bool withPort = false, StreamServer? streams = null, RemoteCallers? callers = null)
+    internal static async Task<TestNode> InitAsync(WatchLimits? limits = null, bool withPort = false, StreamServer? streams = null, RemoteAccess? callers = null)
     {
         var node = await StartAsync("n1", limits, withPort, streams, callers);
         await node.Host.ChangeAsync(() => InitFlow.RunAsync(node.Host, "demo", "", []));

@@ -25,25 +25,25 @@ public sealed class BackupSetupTests : IAsyncLifetime
     }
 
     [ResticFact]
-    public async Task What_the_cluster_refuses_has_made_nothing()
+    public async Task A_setup_that_the_cluster_rejects_creates_nothing()
     {
-        _daemon.On<SetVarsRequest>(_ => throw FakeDaemon.Refusal(StatusCode.FailedPrecondition, "n2 knows command set 1 only"));
-        var refused = await CliRun.Of(_daemon, "backup", "setup", _folder.In("place"));
+        _daemon.On<SetVarsRequest>(_ => throw FakeDaemon.Rejection(StatusCode.FailedPrecondition, "n2 knows command set 1 only"));
+        var refused = await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("place"));
         Assert.Contains("n2 knows", refused.Error.ToString(), StringComparison.Ordinal);
         Assert.False(Path.Exists(_folder.In("place")));
 
         _daemon.On<SetVarsRequest>(_ => new WriteReply());
-        Assert.Equal(0, (await CliRun.Of(_daemon, "backup", "setup", _folder.In("place"))).ExitCode);
+        Assert.Equal(0, (await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("place"))).ExitCode);
     }
 
     [ResticFact]
-    public async Task A_new_place_gets_a_backup_each_night_unless_people_want_none()
+    public async Task A_new_repository_gets_nightly_backups_unless_the_schedule_is_none()
     {
-        Assert.Contains("each night", (await CliRun.Of(_daemon, "backup", "setup", _folder.In("place"))).Out.ToString(), StringComparison.Ordinal);
-        Assert.Contains(_daemon.Of<SetVarsRequest>().Last().Vars, item => item is { Key: BackupSettings.ScheduleKey, Json: "\"0 3 * * *\"" });
+        Assert.Contains("each night", (await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("place"))).Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains(_daemon.RequestsOf<SetVarsRequest>().Last().Vars, item => item is { Key: BackupSettings.ScheduleKey, Json: "\"0 3 * * *\"" });
 
-        Assert.Contains("There are no automatic backups", (await CliRun.Of(_daemon, "backup", "setup", _folder.In("other"), "--schedule", "none")).Out.ToString(), StringComparison.Ordinal);
-        Assert.DoesNotContain(_daemon.Of<SetVarsRequest>().Last().Vars, item => item.Key == BackupSettings.ScheduleKey);
+        Assert.Contains("There are no automatic backups", (await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("other"), "--schedule", "none")).Out.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain(_daemon.RequestsOf<SetVarsRequest>().Last().Vars, item => item.Key == BackupSettings.ScheduleKey);
     }
 
     /// <summary>
@@ -51,87 +51,87 @@ public sealed class BackupSetupTests : IAsyncLifetime
     /// backups.
     /// </summary>
     [ResticFact]
-    public async Task A_server_that_is_down_or_says_nothing_cannot_be_reached_and_nothing_is_changed()
+    public async Task A_server_that_is_down_or_unresponsive_is_reported_as_unreachable_and_nothing_is_changed()
     {
-        using var silent = new TcpListener(IPAddress.Loopback, 0);
-        silent.Start();
-        var server = $"rest:http://{silent.LocalEndpoint}/not-404-found";
+        using var unresponsive = new TcpListener(IPAddress.Loopback, 0);
+        unresponsive.Start();
+        var server = $"rest:http://{unresponsive.LocalEndpoint}/not-404-found";
         var began = Stopwatch.GetTimestamp();
-        var run = await CliRun.Of(_daemon, "backup", "setup", server, "--timeout", "2s");
+        var run = await CliRun.RunAsync(_daemon, "backup", "setup", server, "--timeout", "2s");
         Assert.Equal(1, run.ExitCode);
         Assert.Contains($"{server} cannot be reached: no answer within 2 s", run.Error.ToString(), StringComparison.Ordinal);
         Assert.InRange(Stopwatch.GetElapsedTime(began), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(30));
 
-        silent.Stop();
-        _daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { Known(BackupSettings.ToKey, server), Known(BackupSettings.PasswordKey, "key") } });
+        unresponsive.Stop();
+        _daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { StoredVar(BackupSettings.ToKey, server), StoredVar(BackupSettings.PasswordKey, "key") } });
         foreach (var command in new[] { "list", "setup" })
         {
-            run = await CliRun.Of(_daemon, "backup", command);
+            run = await CliRun.RunAsync(_daemon, "backup", command);
             Assert.Equal(1, run.ExitCode);
             Assert.Contains("cannot be reached", run.Error.ToString(), StringComparison.Ordinal);
             Assert.Contains("connection refused", run.Error.ToString(), StringComparison.Ordinal);
             Assert.DoesNotContain("no backups", run.Error.ToString(), StringComparison.Ordinal);
         }
 
-        Assert.Empty(_daemon.Of<SetVarsRequest>());
+        Assert.Empty(_daemon.RequestsOf<SetVarsRequest>());
     }
 
     /// <summary>The folder's name may be misspelled, or its disk may not be mounted.</summary>
     [ResticFact]
-    public async Task A_folder_that_had_to_be_made_is_named()
+    public async Task A_folder_that_had_to_be_created_is_reported()
     {
-        var made = await CliRun.Of(_daemon, "backup", "setup", _folder.In("plcae"));
+        var made = await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("plcae"));
         Assert.Contains($"the folder {_folder.In("plcae")} did not exist and was created", made.Error.ToString(), StringComparison.Ordinal);
 
         Directory.CreateDirectory(_folder.In("place"));
-        Assert.Equal("", (await CliRun.Of(_daemon, "backup", "setup", _folder.In("place"))).Error.ToString());
+        Assert.Equal("", (await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("place"))).Error.ToString());
     }
 
     /// <summary>Changing the setting and rolling it back would make 'status' report that there is no backup yet.</summary>
     [ResticFact]
-    public async Task The_cluster_never_hears_of_a_folder_that_cannot_be_made()
+    public async Task A_folder_that_cannot_be_created_is_never_sent_to_the_cluster()
     {
-        var run = await CliRun.Of(_daemon, "backup", "setup", "/proc/no/place/");
+        var run = await CliRun.RunAsync(_daemon, "backup", "setup", "/proc/no/place/");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("no folder can be created in /proc:", run.Error.ToString(), StringComparison.Ordinal);
-        Assert.Empty(_daemon.Of<SetVarsRequest>());
+        Assert.Empty(_daemon.RequestsOf<SetVarsRequest>());
     }
 
     /// <summary>The cluster keeps using its previous repository.</summary>
     [ResticFact]
-    public async Task A_place_that_cannot_be_made_leaves_the_settings_as_they_were()
+    public async Task A_repository_that_cannot_be_created_leaves_the_settings_unchanged()
     {
-        _daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { Known(BackupSettings.ToKey, "/former"), Known(BackupSettings.PasswordKey, "old") } });
-        var run = await CliRun.Of(_daemon, "backup", "setup", "local:/proc/no-place", "--keep", "last=3");
+        _daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { StoredVar(BackupSettings.ToKey, "/former"), StoredVar(BackupSettings.PasswordKey, "old") } });
+        var run = await CliRun.RunAsync(_daemon, "backup", "setup", "local:/proc/no-place", "--keep", "last=3");
 
         Assert.Equal(1, run.ExitCode);
-        var sets = _daemon.Of<SetVarsRequest>();
+        var sets = _daemon.RequestsOf<SetVarsRequest>();
         Assert.Equal(["\"/former\"", "\"old\""], sets[^1].Vars.Select(item => item.Json));
         Assert.Equal([false, true], sets[^1].Vars.Select(item => item.Secret));
-        Assert.Equal(BackupSettings.KeepKey, Assert.Single(_daemon.Of<DeleteVarRequest>()).Key);
-        Assert.Contains(ExtraVar.Bare(sets[0].Vars.Single(item => item.Key == BackupSettings.PasswordKey).Json), run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Equal(BackupSettings.KeepKey, Assert.Single(_daemon.RequestsOf<DeleteVarRequest>()).Key);
+        Assert.Contains(ExtraVar.Unquote(sets[0].Vars.Single(item => item.Key == BackupSettings.PasswordKey).Json), run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [ResticFact]
-    public async Task The_password_in_a_place_is_sealed_and_not_shown()
+    public async Task The_password_in_a_repository_address_is_encrypted_and_not_shown()
     {
         // restic treats this as a folder, but it has the form of a server URL.
-        var place = $"local:{_folder.Path}/at://ana:s3cr3t@host";
+        var repository = $"local:{_folder.Path}/at://ana:s3cr3t@host";
         Directory.CreateDirectory(_folder.In("at:"));
-        var run = await CliRun.Of(_daemon, "backup", "setup", place);
+        var run = await CliRun.RunAsync(_daemon, "backup", "setup", repository);
 
         Assert.Equal((0, ""), (run.ExitCode, run.Error.ToString()));
         Assert.True(File.Exists(_folder.In("at:/ana:s3cr3t@host/config")));
         Assert.DoesNotContain("s3cr3t", run.Out.ToString(), StringComparison.Ordinal);
-        var set = Assert.Single(_daemon.Of<SetVarsRequest>()).Vars;
+        var set = Assert.Single(_daemon.RequestsOf<SetVarsRequest>()).Vars;
         Assert.All(set, item => Assert.True(item.Secret || !item.Json.Contains("s3cr3t", StringComparison.Ordinal)));
 
         // The stored variables are enough to open the repository again, without passing its address.
         _daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { set.Select(item => new Var { Key = item.Key, Json = item.Json, Secret = item.Secret }) } });
-        var list = await CliRun.Of(_daemon, "backup", "list");
+        var list = await CliRun.RunAsync(_daemon, "backup", "list");
         Assert.Equal((0, "note: there are no such backups.\n"), (list.ExitCode, list.Error.ToString()));
-        Assert.Equal(0, (await CliRun.Of(_daemon, "backup", "setup", "--rate", "1MiB")).ExitCode);
+        Assert.Equal(0, (await CliRun.RunAsync(_daemon, "backup", "setup", "--rate", "1MiB")).ExitCode);
     }
 
     [Theory]
@@ -141,11 +141,11 @@ public sealed class BackupSetupTests : IAsyncLifetime
     [InlineData("s3:https://s3.example/bucket", "s3:https://s3.example/bucket")]
     [InlineData("sftp://ana@host:22//srv/a@b", "sftp://ana@host:22//srv/a@b")]
     [InlineData("n1:/srv/backups", "n1:/srv/backups")]
-    public void Only_passwords_are_masked(string place, string shown)
+    public void Only_passwords_are_masked(string repository, string shown)
     {
-        Assert.Equal(shown, BackupSettings.Masked(place));
-        Assert.Equal(shown, Places.Open(place, new Dictionary<string, string>(), rate: 0).Place);
+        Assert.Equal(shown, BackupSettings.MaskPasswords(repository));
+        Assert.Equal(shown, BackupLocations.Open(repository, new Dictionary<string, string>(), rate: 0).Location);
     }
 
-    private static Var Known(string key, string value) => new() { Key = key, Json = $"\"{value}\"", Secret = key == BackupSettings.PasswordKey };
+    private static Var StoredVar(string key, string value) => new() { Key = key, Json = $"\"{value}\"", Secret = key == BackupSettings.PasswordKey };
 }

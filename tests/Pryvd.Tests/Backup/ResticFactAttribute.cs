@@ -14,7 +14,7 @@ internal sealed class ResticFactAttribute : FactAttribute
             return;
         }
 
-        if (!Exists())
+        if (!IsResticInstalled())
         {
             Skip = "restic is missing; run tests/install-clients.sh";
         }
@@ -24,5 +24,5 @@ internal sealed class ResticFactAttribute : FactAttribute
         }
     }
 
-    private static bool Exists() => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Any(folder => File.Exists(Path.Combine(folder, "restic")));
+    private static bool IsResticInstalled() => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Any(folder => File.Exists(Path.Combine(folder, "restic")));
 }

@@ -19,7 +19,7 @@ public sealed class RetentionTests
     [InlineData("", "0 3 * * *", null)]
     public void The_last_copy_is_deleted_when_the_policy_keeps_newer_ones_in_its_place(string keep, string schedule, string? end)
     {
-        var settings = new BackupSettings { To = "", Schedule = schedule, ScheduledMs = 0, Keep = keep, Rate = 0 };
+        var settings = new BackupSettings { To = "", Schedule = schedule, ScheduleSetMs = 0, Keep = keep, Rate = 0 };
         DateTimeOffset[] made = [Now.AddDays(-22), Now.AddDays(-1), Now.AddHours(-1)];
 
         Assert.Equal(end, EndOf(settings, [.. made.Select(time => Copy("core/0", time))])?.ToString("yyyy-MM-dd HH:mm", System.Globalization.CultureInfo.InvariantCulture));
@@ -28,7 +28,7 @@ public sealed class RetentionTests
     /// <summary>core/0 is saved, core/1 exists without scheduled backups, core/2 was scaled away, and old/0 was deleted.</summary>
     [Theory]
     [InlineData("last=1")]
-    [InlineData(BackupSettings.UsualKeep)]
+    [InlineData(BackupSettings.DefaultKeep)]
     [InlineData("hourly=5 weekly=3")]
     [InlineData("daily=7 monthly=12 yearly=2")]
     public void Each_backup_is_deleted_exactly_when_that_was_predicted(string keep)
@@ -37,11 +37,11 @@ public sealed class RetentionTests
         string[] subjects = ["cluster", "core/0", "core/1", "core/2", "old/0", "user/old/ana"];
         var copies = subjects.SelectMany(subject => Enumerable.Range(0, 20).Select(_ => Copy(subject, Now.AddHours(-random.Next(9_000))))).ToList();
         var original = copies.Select(copy => copy.Id).ToHashSet();
-        var settings = new BackupSettings { To = "", Schedule = "0 3 * * *", ScheduledMs = 0, Keep = keep, Rate = 0 };
+        var settings = new BackupSettings { To = "", Schedule = "0 3 * * *", ScheduleSetMs = 0, Keep = keep, Rate = 0 };
         var predicted = Retention.ExpiryTimes(settings, copies, Subjects, Now);
 
         var deleted = new Dictionary<string, DateTimeOffset>();
-        foreach (var time in Schedule.After(settings, Now).Take(800))
+        foreach (var time in BackupSchedule.After(settings, Now).Take(800))
         {
             copies.AddRange([Copy("cluster", time), Copy("core/0", time)]);
             foreach (var copy in Retention.Expired(keep, copies, Subjects, time))
@@ -64,7 +64,7 @@ public sealed class RetentionTests
     [InlineData("old/0", 30, true)]
     public void The_last_backup_is_deleted_only_if_its_instance_is_gone(string subject, int ageInDays, bool isDeleted)
     {
-        SavedCopy[] copies = [Copy(subject, Now.AddDays(-ageInDays)), Copy("cluster", Now)];
+        StoredBackup[] copies = [Copy(subject, Now.AddDays(-ageInDays)), Copy("cluster", Now)];
 
         Assert.Equal(isDeleted, Retention.Expired("last=1", copies, Subjects, Now).Any());
         Assert.Empty(Retention.Expired("last=1", copies, BackupSubjects.Unknown, Now));
@@ -75,7 +75,7 @@ public sealed class RetentionTests
     public void The_oldest_backup_stays_while_a_rule_has_unused_slots()
     {
         var first = new DateTimeOffset(2027, 1, 4, 3, 0, 0, TimeSpan.Zero);
-        var settings = new BackupSettings { To = "", Schedule = "0 3 * * *", ScheduledMs = 0, Keep = BackupSettings.UsualKeep, Rate = 0 };
+        var settings = new BackupSettings { To = "", Schedule = "0 3 * * *", ScheduleSetMs = 0, Keep = BackupSettings.DefaultKeep, Rate = 0 };
 
         var times = Retention.ExpiryTimes(settings, [Copy("core/0", first)], Subjects, first);
 
@@ -84,15 +84,15 @@ public sealed class RetentionTests
 
     private static BackupSubjects Subjects => BackupSubjects.Create([new InstanceId("core", 0)], [new InstanceId("core", 1), new InstanceId("core", 3)]);
 
-    private static SavedCopy Copy(string subject, DateTimeOffset time) => new($"{Guid.NewGuid():N}", subject, "prod", "n1", 1, time, null);
+    private static StoredBackup Copy(string subject, DateTimeOffset time) => new($"{Guid.NewGuid():N}", subject, "prod", "n1", 1, time, null);
 
-    private static DateTimeOffset? EndOf(BackupSettings settings, SavedCopy[] copies) =>
+    private static DateTimeOffset? EndOf(BackupSettings settings, StoredBackup[] copies) =>
         Retention.ExpiryTimes(settings, copies, Subjects, Now) is var times && times.Count == copies.Length ? times.Values.Max() : null;
 
     [Theory]
     [InlineData("daily=7 weekly=4", 211)]
     [InlineData("yearly=9999", null)]
     [InlineData("", null)]
-    public void Who_has_left_is_remembered_for_as_long_as_there_can_be_a_copy(string keep, int? days) =>
-        Assert.Equal(days, RetentionSpan.Longest(new BackupSettings { To = "/backups", Schedule = "0 3 * * *", ScheduledMs = 0, Keep = keep, Rate = 0 })?.Days);
+    public void A_removed_user_is_remembered_as_long_as_a_backup_can_exist(string keep, int? days) =>
+        Assert.Equal(days, RetentionSpan.Longest(new BackupSettings { To = "/backups", Schedule = "0 3 * * *", ScheduleSetMs = 0, Keep = keep, Rate = 0 })?.Days);
 }

@@ -14,30 +14,30 @@ public sealed class SharedFolderTests
         using var folder = new TemporaryFolder();
         await using var daemon = await FakeDaemon.Started();
         daemon.On<FindPlaceRequest>(_ => new FindPlaceReply { Missing = { "n2" }, Unknown = { "n3" } });
-        var run = await CliRun.Of(daemon, "backup", "setup", folder.In("backups"));
+        var run = await CliRun.RunAsync(daemon, "backup", "setup", folder.In("backups"));
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("Their key is", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains("n3 could not be checked", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Contains("error: n2 does not have the backups in", run.Error.ToString(), StringComparison.Ordinal);
-        Assert.Equal(SharedFolder.MarkOf(folder.In("backups")), Assert.Single(daemon.Of<FindPlaceRequest>()).Mark);
+        Assert.Equal(SharedFolder.FingerprintOf(folder.In("backups")), Assert.Single(daemon.RequestsOf<FindPlaceRequest>()).Mark);
     }
 
     [Fact]
-    public void Only_the_same_backups_have_the_same_mark()
+    public void Only_the_same_repository_has_the_same_fingerprint()
     {
         using var folder = new TemporaryFolder();
-        string Place(string name, string config)
+        string CreateRepository(string name, string config)
         {
             Directory.CreateDirectory(folder.In(name));
             File.WriteAllText(Path.Combine(folder.In(name), "config"), config);
             return folder.In(name);
         }
 
-        Assert.Equal(SharedFolder.MarkOf(Place("a", "one")), SharedFolder.MarkOf(Place("b", "one")));
-        Assert.NotEqual(SharedFolder.MarkOf(folder.In("a")), SharedFolder.MarkOf(Place("c", "two")));
-        Assert.Null(SharedFolder.MarkOf(folder.In("none")));
-        Assert.Null(SharedFolder.MarkOf("relative"));
-        Assert.Null(SharedFolder.MarkOf("/a\0b"));
+        Assert.Equal(SharedFolder.FingerprintOf(CreateRepository("a", "one")), SharedFolder.FingerprintOf(CreateRepository("b", "one")));
+        Assert.NotEqual(SharedFolder.FingerprintOf(folder.In("a")), SharedFolder.FingerprintOf(CreateRepository("c", "two")));
+        Assert.Null(SharedFolder.FingerprintOf(folder.In("none")));
+        Assert.Null(SharedFolder.FingerprintOf("relative"));
+        Assert.Null(SharedFolder.FingerprintOf("/a\0b"));
     }
 }

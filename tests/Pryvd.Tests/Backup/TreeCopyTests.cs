@@ -16,7 +16,7 @@ namespace Pryvd.Tests.Backup;
 /// </summary>
 public sealed class TreeCopyTests : IDisposable
 {
-    private const string Program = "tests/Pryvd.Tests/Operations/Move/changing_tree.py";
+    private const string Script = "tests/Pryvd.Tests/Operations/Move/changing_tree.py";
     private const int SeedsInCi = 6;
 
     private readonly TemporaryFolder _folder = new();
@@ -25,21 +25,21 @@ public sealed class TreeCopyTests : IDisposable
 
     [ProgramFact("python3", asRoot: true)]
     [Trait("requirement", "S5")]
-    public async Task S5_a_copy_is_as_the_folder_was_when_its_program_stood_still()
+    public async Task S5_a_copy_equals_the_folder_at_the_time_its_program_was_frozen()
     {
-        var (first, count) = (Number("TREE_SEED", or: 1), Number("TREE_SEEDS", or: SeedsInCi));
+        var (first, count) = (Number("TREE_SEED", fallback: 1), Number("TREE_SEEDS", fallback: SeedsInCi));
         var failed = new ConcurrentQueue<string>();
         await Parallel.ForEachAsync(Enumerable.Range(first, count), new ParallelOptions { MaxDegreeOfParallelism = 4 }, async (seed, _) =>
         {
-            if (await ProblemAsync(seed) is { Length: > 0 } problem)
+            if (await FindDifferencesAsync(seed) is { Length: > 0 } differences)
             {
-                failed.Enqueue($"make e2e-trees SEED={seed}\n{problem}");
+                failed.Enqueue($"make e2e-trees SEED={seed}\n{differences}");
             }
         });
         Assert.True(failed.IsEmpty, $"{failed.Count} of {count} copies differ from their source:\n{string.Join('\n', failed)}");
     }
 
-    private async Task<string> ProblemAsync(int seed)
+    private async Task<string> FindDifferencesAsync(int seed)
     {
         var (source, copy) = (_folder.In($"source-{seed}"), _folder.In($"copy-{seed}"));
         Directory.CreateDirectory(source);
@@ -52,34 +52,34 @@ public sealed class TreeCopyTests : IDisposable
             var tree = new TreeCopy(source, copy, DateTimeOffset.UtcNow, random.Next(2) == 0 ? null : DateTimeOffset.UtcNow);
             for (var rounds = random.Next(1, 5); rounds > 0; rounds--)
             {
-                Interrupted(tree, random);
-                tree.Update(isStill: false, CancellationToken.None);
+                RunCancelledPass(tree, random);
+                tree.Update(isFrozen: false, CancellationToken.None);
             }
 
             Assert.False(changing.HasExited, $"seed {seed}: the program that changes the folder ended by itself");
-            DriverLab.Signal(changing.Id, PosixSignals.StandStill);
-            await DriverLab.Until("it stands still", () => ProcessTable.StandsStill(changing.Id));
-            tree.Update(isStill: true, CancellationToken.None);
+            DriverLab.Signal(changing.Id, PosixSignals.Stop);
+            await DriverLab.Until("it stands still", () => ProcessTable.IsStopped(changing.Id));
+            tree.Update(isFrozen: true, CancellationToken.None);
             return await RunAsync("compare", source, copy);
         }
         finally
         {
             changing.Kill();
             await changing.WaitForExitAsync();
-            WholeFolder.Delete(source);
-            WholeFolder.Delete(copy);
+            DirectoryTree.Delete(source);
+            DirectoryTree.Delete(copy);
         }
     }
 
     /// <summary>
     /// Cancels a pass early, because a snapshot may be cancelled before its copy is complete. The next pass continues the copy.
     /// </summary>
-    private static void Interrupted(TreeCopy tree, Random random)
+    private static void RunCancelledPass(TreeCopy tree, Random random)
     {
         using var soon = new CancellationTokenSource(TimeSpan.FromMilliseconds(random.Next(1, 60)));
         try
         {
-            tree.Update(isStill: false, soon.Token);
+            tree.Update(isFrozen: false, soon.Token);
         }
         catch (OperationCanceledException)
         {
@@ -87,16 +87,16 @@ public sealed class TreeCopyTests : IDisposable
         }
     }
 
-    private static int Number(string variable, int or) => int.TryParse(Environment.GetEnvironmentVariable(variable), out var number) ? number : or;
+    private static int Number(string variable, int fallback) => int.TryParse(Environment.GetEnvironmentVariable(variable), out var number) ? number : fallback;
 
     private static Process Start(params string[] arguments) =>
-        Process.Start(new ProcessStartInfo("/usr/bin/python3", [Path.Combine(Repository.Root, Program), .. arguments]) { RedirectStandardOutput = true })!;
+        Process.Start(new ProcessStartInfo("/usr/bin/python3", [Path.Combine(Repository.Root, Script), .. arguments]) { RedirectStandardOutput = true })!;
 
     private static async Task<string> RunAsync(params string[] arguments)
     {
-        using var program = Start(arguments);
-        var said = await program.StandardOutput.ReadToEndAsync();
-        await program.WaitForExitAsync();
-        return said;
+        using var process = Start(arguments);
+        var output = await process.StandardOutput.ReadToEndAsync();
+        await process.WaitForExitAsync();
+        return output;
     }
 }

@@ -7,10 +7,10 @@ namespace Pryvd.Tests.Budgets;
 /// <param name="Bytes">Bytes allocated, whether or not they were freed again.</param>
 internal readonly record struct Cost(TimeSpan Time, long Bytes)
 {
-    private const int OfThread = 3;
+    private const int ThreadCpuClock = 3;
 
     /// <param name="work">The action to measure. It must not leave the calling thread.</param>
-    public static Cost Of(Action work)
+    public static Cost Measure(Action work)
     {
         var (time, bytes) = (Now(), GC.GetAllocatedBytesForCurrentThread());
         work();
@@ -19,14 +19,14 @@ internal readonly record struct Cost(TimeSpan Time, long Bytes)
 
     public override string ToString() => $"{Time.TotalMilliseconds:N0} ms and {Bytes / 1024.0 / 1024:N1} MiB";
 
-    private static TimeSpan Now() => Look(OfThread, out var now) == 0 ? TimeSpan.FromSeconds(now.Seconds) + TimeSpan.FromMicroseconds(now.Nanoseconds / 1_000.0) : throw new InvalidOperationException("no time of the thread");
+    private static TimeSpan Now() => ClockGetTime(ThreadCpuClock, out var now) == 0 ? TimeSpan.FromSeconds(now.Seconds) + TimeSpan.FromMicroseconds(now.Nanoseconds / 1_000.0) : throw new InvalidOperationException("no time of the thread");
 
     [DllImport("libc", EntryPoint = "clock_gettime")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int Look(int clock, out Moment now);
+    private static extern int ClockGetTime(int clock, out Timespec now);
 
     [StructLayout(LayoutKind.Sequential)]
-    private struct Moment
+    private struct Timespec
     {
         public long Seconds;
         public long Nanoseconds;

@@ -46,16 +46,16 @@ public sealed partial class WaysInTests : IAsyncLifetime
     private const int Times = 10;
 
     private static readonly string Page = Path.Combine(Repository.Root, "docs/figures.md");
-    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(10);
-    private const long MostBytes = 160 << 20;
+    private static readonly TimeSpan MaxTime = TimeSpan.FromSeconds(10);
+    private const long MaxAllocatedBytes = 160 << 20;
 
     private readonly TemporaryFolder _folder = new();
     private TestNode _node = null!;
 
-    /// <param name="Place">Name of the input.</param>
+    /// <param name="Name">Name of the input.</param>
     /// <param name="Limit">The size limit, as text.</param>
-    /// <param name="Refuse">Sends ten times the limit, and fails unless that is rejected.</param>
-    private sealed record Way(string Place, string Limit, Func<Task> Refuse);
+    /// <param name="AssertRejected">Sends ten times the limit, and fails unless that is rejected.</param>
+    private sealed record Input(string Name, string Limit, Func<Task> AssertRejected);
 
     public async Task InitializeAsync() => _node = await TestNode.InitAsync(withPort: true);
 
@@ -67,19 +67,19 @@ public sealed partial class WaysInTests : IAsyncLifetime
 
     /// <summary>Set PRYVD_WRITE_WAYS=1 to regenerate the table.</summary>
     [Fact]
-    public async Task Ten_times_the_limit_is_refused_soon_and_in_little_memory_everywhere()
+    public async Task Every_input_rejects_ten_times_its_limit_quickly_and_with_little_memory()
     {
         var isWritten = Environment.GetEnvironmentVariable("PRYVD_WRITE_WAYS") == "1";
         var rows = new StringBuilder("| what comes in | at most | time | memory |\n|---|---|---|---|\n");
-        foreach (var way in Ways())
+        foreach (var input in Inputs())
         {
             // Warm up, because the first call includes JIT compilation.
-            await way.Refuse();
+            await input.AssertRejected();
             var (began, before) = (Stopwatch.GetTimestamp(), GC.GetTotalAllocatedBytes(precise: true));
-            await way.Refuse();
+            await input.AssertRejected();
             var (time, bytes) = (Stopwatch.GetElapsedTime(began), GC.GetTotalAllocatedBytes(precise: true) - before);
-            Assert.True(time < Longest && bytes < MostBytes, $"{way.Place}: {time} and {bytes} bytes");
-            rows.Append(CultureInfo.InvariantCulture, $"| {way.Place} | {way.Limit} | {Math.Max(1, time.TotalMilliseconds):N0} ms | {Math.Max(0.1, bytes / 1024.0 / 1024):N1} MiB |\n");
+            Assert.True(time < MaxTime && bytes < MaxAllocatedBytes, $"{input.Name}: {time} and {bytes} bytes");
+            rows.Append(CultureInfo.InvariantCulture, $"| {input.Name} | {input.Limit} | {Math.Max(1, time.TotalMilliseconds):N0} ms | {Math.Max(0.1, bytes / 1024.0 / 1024):N1} MiB |\n");
         }
 
         if (isWritten)
@@ -87,38 +87,38 @@ public sealed partial class WaysInTests : IAsyncLifetime
             File.WriteAllText(Page, Table().Replace(File.ReadAllText(Page), rows.ToString()));
         }
 
-        Assert.Equal(WithoutFigures(rows.ToString()), WithoutFigures(Table().Match(File.ReadAllText(Page)).Value));
+        Assert.Equal(WithoutMeasurements(rows.ToString()), WithoutMeasurements(Table().Match(File.ReadAllText(Page)).Value));
     }
 
-    private IEnumerable<Way> Ways() =>
+    private IEnumerable<Input> Inputs() =>
     [
-        new("settings of a node", $"{Number(ConfigFile.MaxLength)} characters", () => Does(() => Assert.NotEmpty(DaemonConfiguration.Check(Text("settings", ConfigFile.MaxLength)).Problems))),
+        new("settings of a node", $"{Number(ConfigFile.MaxLength)} characters", () => RunSync(() => Assert.NotEmpty(DaemonConfiguration.Check(Text("settings", ConfigFile.MaxLength)).Errors))),
         new("component files, compose files, units, crontabs and templates", Size(ComposeFolder.MaxBytes), () => CommandAsync("component", "plan", Text("component", ComposeFolder.MaxBytes))),
-        new("a file of variables", Size(VarFile.MaxBytes), () => CommandAsync("var", "import", Empty("variables", VarFile.MaxBytes))),
+        new("a file of variables", Size(VarFile.MaxBytes), () => CommandAsync("var", "import", SparseFile("variables", VarFile.MaxBytes))),
         new("the value of a variable", Size(VarText.MaxValueBytes), () => CommandAsync("var", "set", $"a=@{Text("value", VarText.MaxValueBytes)}")),
         new("a line in a list of users", $"{Number(UserImport.MaxLine)} characters", () => CommandAsync("user", "add", "--file", Text("users", UserImport.MaxLine))),
         new("tokens and keys in files", Size(BoundedText.MaxSecret), () => Assert.ThrowsAsync<CliException>(() => BoundedText.FromFile(Text("token", BoundedText.MaxSecret), BoundedText.MaxSecret, CancellationToken.None))),
-        new("certificates and tokens for HTTP", Size(HttpToken.MostBytes), () => Does(() => Assert.Throws<StartupException>(() => HttpToken.ReadAll(Text("tokens", HttpToken.MostBytes))))),
+        new("certificates and tokens for HTTP", Size(HttpToken.MaxFileBytes), () => RunSync(() => Assert.Throws<StartupException>(() => HttpToken.ReadAll(Text("tokens", HttpToken.MaxFileBytes))))),
         new("a snapshot", "what its first page says", () => Assert.ThrowsAsync<OfflineSnapshotException>(async () =>
-            await new OfflineSnapshots(TimeProvider.System).Restore(new RestoreRequest(Empty("snapshot", 512 << 20), _folder.In("restored"), null, "", null, null), CancellationToken.None))),
-        new("a list of machines", Size(MachineList.MaxBytes), () => Does(() => Assert.Contains("too long", MachineList.Read(Encoding.UTF8.GetBytes("[" + new string(' ', Times * MachineList.MaxBytes))).Problem, StringComparison.Ordinal))),
+            await new OfflineSnapshots(TimeProvider.System).Restore(new RestoreRequest(SparseFile("snapshot", 512 << 20), _folder.In("restored"), null, "", null, null), CancellationToken.None))),
+        new("a list of machines", Size(MachineList.MaxBytes), () => RunSync(() => Assert.Contains("too long", MachineList.Read(Encoding.UTF8.GetBytes("[" + new string(' ', Times * MachineList.MaxBytes))).Error, StringComparison.Ordinal))),
         new("a request on the local socket", Size(LocalListener.MaxMessageBytes), SocketAsync),
         new("a request over HTTP", Size(WebServer.MaxBodyBytes), HttpAsync),
         new("the names in a request over HTTP", "32 KiB", HeadersAsync),
-        new("a request of a stranger on the peer port", Size(PeerProtocol.MaxMessageBytes), StrangerAsync),
-        new("a message on the guard's socket", Size(GuardFrames.MostBytes), () => Does(() => Assert.Throws<GuardException>(() => GuardFrames.LengthAt(BitConverter.GetBytes(Times * GuardFrames.MostBytes))))),
-        new("an answer of a container engine", Size(EngineAnswer.MostJsonBytes), () => Does(() => Assert.Throws<EngineException>(() => EngineAnswer.Read(new Zeros("HTTP/1.1 200 OK\r\n\r\n", Times * (long)EngineAnswer.MostJsonBytes), "a").Json()))),
-        new("a question over DNS", Size(NamePort.LargestQuestion), () => Does(() => Assert.True(DnsQuery.Parse(new byte[Times * NamePort.LargestQuestion]) is not { Problem: DnsResult.Ok }))),
-        new("an archive, unpacked", $"{UnpackLimits.Default.Ratio} times its size, {Size(UnpackLimits.Default.FreeBytes)} in any case", () => Does(Unpack)),
-        new("what an image says of itself", Size(ImageArchive.MostManifestBytes), () => Does(() => Assert.Throws<InvalidDataException>(() => ImageArchive.IdOf(Image())))),
-        new("the name of a variable", $"{Names.MaxKey} characters", () => Ask.RefusedAsync(StatusCode.InvalidArgument, async () => await _node.Vars.SetVarsAsync(Ask.Set("", new string('a', Times * Names.MaxKey), "1"), Ask.InTime))),
-        new("the name of a component", $"{SpecLimits.NameCharacters} characters", () => Does(() => Assert.False(SpecRules.IsComponentName(new string('a', Times * SpecLimits.NameCharacters))))),
-        new("the name of a user", $"{UserName.MaxBytes} bytes", () => Does(() => Assert.Null(UserName.Parse(new string('a', Times * UserName.MaxBytes), out _)))),
+        new("a request of a stranger on the peer port", Size(PeerProtocol.MaxMessageBytes), UnauthenticatedPeerAsync),
+        new("a message on the guard's socket", Size(GuardFrames.MaxMessageBytes), () => RunSync(() => Assert.Throws<GuardException>(() => GuardFrames.LengthAt(BitConverter.GetBytes(Times * GuardFrames.MaxMessageBytes))))),
+        new("an answer of a container engine", Size(EngineResponse.MaxJsonBytes), () => RunSync(() => Assert.Throws<EngineException>(() => EngineResponse.Read(new Zeros("HTTP/1.1 200 OK\r\n\r\n", Times * (long)EngineResponse.MaxJsonBytes), "a").Json()))),
+        new("a question over DNS", Size(DnsServer.MaxQueryBytes), () => RunSync(() => Assert.True(DnsQuery.Parse(new byte[Times * DnsServer.MaxQueryBytes]) is not { Error: DnsResult.Ok }))),
+        new("an archive, unpacked", $"{UnpackLimits.Default.Ratio} times its size, {Size(UnpackLimits.Default.FreeBytes)} in any case", () => RunSync(Unpack)),
+        new("what an image says of itself", Size(ImageArchive.MaxManifestBytes), () => RunSync(() => Assert.Throws<InvalidDataException>(() => ImageArchive.IdOf(Image())))),
+        new("the name of a variable", $"{Names.MaxKey} characters", () => TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await _node.Vars.SetVarsAsync(TestCalls.Set("", new string('a', Times * Names.MaxKey), "1"), TestCalls.WithDeadline))),
+        new("the name of a component", $"{SpecLimits.NameCharacters} characters", () => RunSync(() => Assert.False(SpecRules.IsComponentName(new string('a', Times * SpecLimits.NameCharacters))))),
+        new("the name of a user", $"{UserName.MaxBytes} bytes", () => RunSync(() => Assert.Null(UserName.Parse(new string('a', Times * UserName.MaxBytes), out _)))),
     ];
 
     private static async Task CommandAsync(params string[] arguments)
     {
-        var run = await CliRun.Of(null, arguments);
+        var run = await CliRun.RunAsync(null, arguments);
         var error = $"{run.Error}";
         var namesLimit = error.Contains("larger than the limit", StringComparison.Ordinal) || error.Contains("more than", StringComparison.Ordinal);
         Assert.True(run.ExitCode != ExitCode.Done && namesLimit, $"{run.ExitCode}: {run.Error}");
@@ -130,7 +130,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
         Assert.Equal($"{(int)StatusCode.ResourceExhausted}", await GrpcAsync(client, "http://localhost/pryv.v1.Vars/SetVars", LocalListener.MaxMessageBytes));
     }
 
-    private async Task StrangerAsync()
+    private async Task UnauthenticatedPeerAsync()
     {
         var handler = GrpcTransport.Tcp();
         handler.SslOptions.RemoteCertificateValidationCallback = (_, _, _, _) => true;
@@ -150,11 +150,11 @@ public sealed partial class WaysInTests : IAsyncLifetime
         return (reply.TrailingHeaders.TryGetValues("grpc-status", out var late) ? late : reply.Headers.GetValues("grpc-status")).Single();
     }
 
-    private Task HttpAsync() => RefusesAsync($"POST /v1/Vars/SetVars HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: {Times * WebServer.MaxBodyBytes}\r\n\r\n", " 4");
+    private Task HttpAsync() => AssertHttpStatusAsync($"POST /v1/Vars/SetVars HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: {Times * WebServer.MaxBodyBytes}\r\n\r\n", " 4");
 
-    private Task HeadersAsync() => RefusesAsync($"GET / HTTP/1.1\r\nHost: localhost\r\n{string.Concat(Enumerable.Range(0, 90).Select(i => $"a{i}: {new string('a', 3_600)}\r\n"))}\r\n", " 431 ");
+    private Task HeadersAsync() => AssertHttpStatusAsync($"GET / HTTP/1.1\r\nHost: localhost\r\n{string.Concat(Enumerable.Range(0, 90).Select(i => $"a{i}: {new string('a', 3_600)}\r\n"))}\r\n", " 431 ");
 
-    private async Task RefusesAsync(string request, string status)
+    private async Task AssertHttpStatusAsync(string request, string status)
     {
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(_node.Http!);
@@ -196,7 +196,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
         if (!File.Exists(image))
         {
             using var tar = new TarWriter(File.Create(image));
-            tar.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, "manifest.json") { DataStream = new Zeros("[", Times * ImageArchive.MostManifestBytes) });
+            tar.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, "manifest.json") { DataStream = new Zeros("[", Times * ImageArchive.MaxManifestBytes) });
         }
 
         return image;
@@ -214,30 +214,30 @@ public sealed partial class WaysInTests : IAsyncLifetime
     }
 
     /// <summary>Creates a sparse file, which takes no disk space.</summary>
-    private string Empty(string name, int limit)
+    private string SparseFile(string name, int limit)
     {
         using var file = File.Create(_folder.In(name));
         file.SetLength(Times * (long)limit);
         return file.Name;
     }
 
-    private static Task Does(Action refuse)
+    private static Task RunSync(Action refuse)
     {
         refuse();
         return Task.CompletedTask;
     }
 
-    private static string Size(long bytes) => Quantities.Show(bytes);
+    private static string Size(long bytes) => Quantities.FormatApproximateSize(bytes);
 
     private static string Number(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
 
-    private static string WithoutFigures(string table) => Figures().Replace(table, "|");
+    private static string WithoutMeasurements(string table) => Measurements().Replace(table, "|");
 
     [GeneratedRegex(@"(?<=<!-- ways in -->\n).*?(?=<!-- end -->)", RegexOptions.Singleline)]
     private static partial Regex Table();
 
     [GeneratedRegex(@"\| [\d,]+ ms \| [\d,.]+ MiB \|$", RegexOptions.Multiline)]
-    private static partial Regex Figures();
+    private static partial Regex Measurements();
 
     /// <summary>A stream of some text followed by zeros, which are not held in memory.</summary>
     private sealed class Zeros(string head, long length) : Stream
@@ -257,11 +257,11 @@ public sealed partial class WaysInTests : IAsyncLifetime
         public override int Read(byte[] buffer, int offset, int count)
         {
             var isHead = _at < head.Length;
-            var piece = (int)Math.Min(count, (isHead ? head.Length : Length) - _at);
-            Array.Clear(buffer, offset, piece);
-            _ = isHead ? Encoding.Latin1.GetBytes(head, (int)_at, piece, buffer, offset) : 0;
-            _at += piece;
-            return piece;
+            var chunk = (int)Math.Min(count, (isHead ? head.Length : Length) - _at);
+            Array.Clear(buffer, offset, chunk);
+            _ = isHead ? Encoding.Latin1.GetBytes(head, (int)_at, chunk, buffer, offset) : 0;
+            _at += chunk;
+            return chunk;
         }
 
         public override long Seek(long offset, SeekOrigin origin) => _at = offset;

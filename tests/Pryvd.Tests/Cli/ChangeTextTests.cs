@@ -17,19 +17,19 @@ public sealed class ChangeTextTests
     [InlineData("{\"tags\":{}}", "{\"tags\":{\"disk\":\"ssd\"}}", "tags.disk none -> ssd")]
     [InlineData("{\"seen_ms\":1,\"reason\":\"it is due\"}", "{\"seen_ms\":2,\"reason\":\"its run has ended\"}", "reason it is due -> its run has ended")]
     [InlineData("{\"restart\":1}", "{\"restart\":2}", "restart 1 -> 2")]
-    public void A_change_says_what_differs_and_no_more(string old, string now, string text) => Assert.Equal(text, ChangeText.Of(old, now, isWhole: false));
+    public void A_change_says_what_differs_and_no_more(string old, string now, string text) => Assert.Equal(text, ChangeText.Describe(old, now, isUntruncated: false));
 
     [Fact]
-    public void A_long_change_is_cut_on_a_screen_alone() =>
-        Assert.Equal((80, 502), (ChangeText.Of("", $"\"{new string('x', 500)}\"", isWhole: false).Length, ChangeText.Of("", $"\"{new string('x', 500)}\"", isWhole: true).Length));
+    public void A_long_change_is_truncated_only_on_a_terminal() =>
+        Assert.Equal((80, 502), (ChangeText.Describe("", $"\"{new string('x', 500)}\"", isUntruncated: false).Length, ChangeText.Describe("", $"\"{new string('x', 500)}\"", isUntruncated: true).Length));
 
     [Fact]
-    public void Of_long_values_the_part_that_differs_is_shown()
+    public void Long_values_show_only_the_part_that_differs()
     {
         var (before, after) = (new string('a', 1000), new string('b', 1000));
         Assert.Equal($"…{before[..40]}1{after[..40]}… -> …{before[..40]}22{after[..40]}…", LongValues.Change($"{before}1{after}", $"{before}22{after}"));
         Assert.Equal("1 -> 2", LongValues.Change("1", "2"));
-        Assert.EndsWith("… (2000 characters)", LongValues.Short(before + after), StringComparison.Ordinal);
+        Assert.EndsWith("… (2000 characters)", LongValues.Truncate(before + after), StringComparison.Ordinal);
         Assert.Equal($"{before[..40]}… -> x{before[..40]}…", LongValues.Change(before, $"x{before}"));
     }
 
@@ -38,6 +38,6 @@ public sealed class ChangeTextTests
     {
         var added = $$"""{"name":"web","spec":{"command":"{{new string('x', 500)}}"},"version":1}""";
 
-        Assert.Equal("+ name web, spec {…}, version 1", ChangeText.Of("", added, isWhole: true));
+        Assert.Equal("+ name web, spec {…}, version 1", ChangeText.Describe("", added, isUntruncated: true));
     }
 }

@@ -12,7 +12,7 @@ internal sealed class CliRun(FakeDaemon? daemon)
 
     public byte[] Input { get; set; } = [];
 
-    public bool CanAsk { get; set; }
+    public bool CanPrompt { get; set; }
 
     public bool OutIsTerminal { get; set; }
 
@@ -32,16 +32,16 @@ internal sealed class CliRun(FakeDaemon? daemon)
 
     public RunProbe Probe { get; } = new();
 
-    public static async Task<CliRun> Of(FakeDaemon? daemon, params string[] args)
+    public static async Task<CliRun> RunAsync(FakeDaemon? daemon, params string[] args)
     {
         var run = new CliRun(daemon);
-        await run.Go(args);
+        await run.ExecuteAsync(args);
         return run;
     }
 
     public int ExitCode { get; private set; }
 
-    public async Task<int> Go(string[] args, CancellationToken stop = default)
+    public async Task<int> ExecuteAsync(string[] args, CancellationToken stop = default)
     {
         if (daemon is not null)
         {
@@ -54,16 +54,16 @@ internal sealed class CliRun(FakeDaemon? daemon)
             Pipe = Pipe,
             Error = Error,
             In = new MemoryStream(Input),
-            CanAsk = CanAsk,
+            CanPrompt = CanPrompt,
             OutIsTerminal = OutIsTerminal,
             Width = Width,
             Clock = Clock,
             Environment = Environment.GetValueOrDefault,
         };
-        return ExitCode = await CommandLine.Run(args, terminal, IsClient ? null : new CliParts(Probe.Run, _ => 0, Snapshots), stop);
+        return ExitCode = await CommandLine.Run(args, terminal, IsClient ? null : new DaemonEntryPoints(Probe.Run, _ => 0, Snapshots), stop);
     }
 
-    public CliRun Typing(string text)
+    public CliRun WithInput(string text)
     {
         Input = Encoding.UTF8.GetBytes(text);
         return this;

@@ -33,8 +33,8 @@ public sealed class CompletionTests
     [InlineData("pryvd -o json node show n", "nodes n")]
     [InlineData("pryvd --context prod node drain ", "--context prod nodes ")]
     [InlineData("pryvd context use ", "contexts ")]
-    public async Task Names_come_from_the_program(string line, string asked) =>
-        Assert.Equal([$"names --timeout 2s {asked}"], await Complete(line, """pryvd() { printf '%s\n' "$*"; }"""));
+    public async Task Names_come_from_the_program(string line, string arguments) =>
+        Assert.Equal([$"names --timeout 2s {arguments}"], await Complete(line, """pryvd() { printf '%s\n' "$*"; }"""));
 
     [Theory]
     [InlineData("pryvd component apply my", "my service.yaml")]
@@ -42,17 +42,17 @@ public sealed class CompletionTests
     [InlineData("pryvd run --config my", "my service.yaml")]
     [InlineData("pryvd component move core/0 my", "")]
     [InlineData("pryvd init --cluster my", "")]
-    public async Task A_file_is_offered_whole_and_only_where_one_belongs(string line, string file) =>
+    public async Task A_file_name_is_offered_as_one_word_and_only_where_a_file_is_expected(string line, string file) =>
         Assert.Equal(file, string.Join('|', await Complete(line, "pryvd() { :; }; touch 'my service.yaml'")));
 
     [Fact]
-    public async Task The_names_are_those_that_begin_as_typed()
+    public async Task Only_names_with_the_typed_prefix_are_offered()
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<Pryv.V1.ListNodesRequest>(_ => new Pryv.V1.ListNodesReply { Nodes = { new Pryv.V1.Node { Name = "n1" }, new Pryv.V1.Node { Name = "n2" }, new Pryv.V1.Node { Name = "paris" } } });
 
-        Assert.Equal("n1\nn2\n", (await CliRun.Of(daemon, "names", "nodes", "n")).Out.ToString()!.ReplaceLineEndings("\n"));
-        Assert.True(Assert.Single(daemon.Of<Pryv.V1.ListNodesRequest>()).Mode.Stale);
+        Assert.Equal("n1\nn2\n", (await CliRun.RunAsync(daemon, "names", "nodes", "n")).Out.ToString()!.ReplaceLineEndings("\n"));
+        Assert.True(Assert.Single(daemon.RequestsOf<Pryv.V1.ListNodesRequest>()).Mode.Stale);
     }
 
     [Theory]
@@ -60,7 +60,7 @@ public sealed class CompletionTests
     [InlineData("fish", "complete -c pryvd -n \"__pryvd_at 'var' 0\" -a set")]
     public async Task The_other_shells_get_their_script(string shell, string line)
     {
-        var run = await CliRun.Of(null, "completion", shell);
+        var run = await CliRun.RunAsync(null, "completion", shell);
         Assert.Equal(0, run.ExitCode);
         Assert.Contains(line, run.Out.ToString(), StringComparison.Ordinal);
     }
@@ -68,10 +68,10 @@ public sealed class CompletionTests
     private static async Task<string[]> Complete(string line, string before = "")
     {
         using var folder = new TemporaryFolder();
-        await File.WriteAllTextAsync(folder.In("script"), (await CliRun.Of(null, "completion", "bash")).Out.ToString());
+        await File.WriteAllTextAsync(folder.In("script"), (await CliRun.RunAsync(null, "completion", "bash")).Out.ToString());
         var words = string.Join(' ', line.Split(' ').Select(word => $"'{word}'"));
-        var ask = $"set -u; cd '{folder.Path}'\n{before}\nsource '{folder.In("script")}'; COMP_WORDS=({words}); COMP_CWORD={line.Split(' ').Length - 1}; _pryvd; printf '%s\\n' \"${{COMPREPLY[@]}}\"";
-        using var bash = Process.Start(new ProcessStartInfo("bash") { ArgumentList = { "--norc", "-c", ask }, RedirectStandardOutput = true, RedirectStandardError = true })!;
+        var script = $"set -u; cd '{folder.Path}'\n{before}\nsource '{folder.In("script")}'; COMP_WORDS=({words}); COMP_CWORD={line.Split(' ').Length - 1}; _pryvd; printf '%s\\n' \"${{COMPREPLY[@]}}\"";
+        using var bash = Process.Start(new ProcessStartInfo("bash") { ArgumentList = { "--norc", "-c", script }, RedirectStandardOutput = true, RedirectStandardError = true })!;
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(20));
         var output = await bash.StandardOutput.ReadToEndAsync(deadline.Token);
         Assert.Equal("", await bash.StandardError.ReadToEndAsync(deadline.Token));

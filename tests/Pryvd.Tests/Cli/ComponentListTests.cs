@@ -15,7 +15,7 @@ public sealed class ComponentListTests
     [InlineData("healthy backoff", "running", "1/2")]
     [InlineData("starting starting", "starting", "0/2")]
     [InlineData("done done", "done", "2/2")]
-    public async Task One_that_does_not_run_is_not_called_running(string states, string state, string healthy)
+    public async Task A_component_that_does_not_run_is_not_shown_as_running(string states, string state, string healthy)
     {
         var line = await Line(Web(states.Split(' ')), "list");
 
@@ -42,12 +42,12 @@ public sealed class ComponentListTests
     }
 
     /// <summary>Runs the command and returns the first row below the headings, with runs of spaces collapsed.</summary>
-    private static async Task<string> Line(Component component, params string[] words)
+    private static async Task<string> Line(Component component, params string[] arguments)
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<ListComponentsRequest>(_ => new ListComponentsReply { Components = { component } }).On<GetComponentRequest>(_ => new GetComponentReply { Component = component });
         var run = new CliRun(daemon);
-        await run.Go(["component", .. words]);
+        await run.ExecuteAsync(["component", .. arguments]);
         return string.Join(' ', run.Out.ToString().Split('\n')[1].Split(' ', StringSplitOptions.RemoveEmptyEntries));
     }
 

@@ -22,12 +22,12 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     public async Task DisposeAsync() => await _daemon.DisposeAsync();
 
     [Fact]
-    public async Task R5_a_restart_is_shown_until_the_cluster_has_made_it()
+    public async Task R5_a_restart_shows_its_progress_until_it_is_complete()
     {
         await Running("healthy", "healthy", "unhealthy");
-        var run = await CliRun.Of(_daemon, "component", "restart", "core");
+        var run = await CliRun.RunAsync(_daemon, "component", "restart", "core");
 
-        Assert.Equal(("core", "restart_in_turn"), Assert.Single(_daemon.Of<ChangeComponentRequest>().Select(request => (request.Target, request.Change))));
+        Assert.Equal(("core", "restart_in_turn"), Assert.Single(_daemon.RequestsOf<ChangeComponentRequest>().Select(request => (request.Target, request.Change))));
         Assert.Equal("note: The 3 running instances of core restart one after the other, each when the one before is healthy.\n", run.Error.ToString());
         Assert.Equal(
             """
@@ -48,11 +48,11 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_json_of_a_restart_is_that_of_its_write_and_stands_alone()
+    public async Task With_json_output_a_restart_prints_only_the_write_reply()
     {
         await Running("healthy", "healthy");
-        var run = new CliRun(_daemon) { CanAsk = true, OutIsTerminal = true };
-        Assert.Equal(ExitCode.Done, await run.Go(["component", "restart", "core", "-o", "json"]));
+        var run = new CliRun(_daemon) { CanPrompt = true, OutIsTerminal = true };
+        Assert.Equal(ExitCode.Done, await run.ExecuteAsync(["component", "restart", "core", "-o", "json"]));
         Assert.Equal(("{\n  \"index\": 1\n}\n", ""), (run.Out.ToString(), run.Error.ToString()));
     }
 
@@ -61,7 +61,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     {
         await Running("healthy", "healthy", "healthy", "healthy");
         _instances["core/1"].Detail = Broken;
-        var run = await CliRun.Of(_daemon, "component", "restart", "core");
+        var run = await CliRun.RunAsync(_daemon, "component", "restart", "core");
 
         Assert.Equal(["core/2", "core/3"], _toRestart);
         Assert.Equal(ExitCode.Failed, run.ExitCode);
@@ -76,22 +76,22 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task R5_an_instance_has_as_long_to_get_healthy_as_the_timeout_says()
+    public async Task R5_the_timeout_limits_how_long_an_instance_may_take_to_become_healthy()
     {
         await Running("healthy", "healthy");
         _instances["core/0"].Detail = Slow;
-        var run = await CliRun.Of(_daemon, "component", "restart", "core", "--timeout", "1s");
+        var run = await CliRun.RunAsync(_daemon, "component", "restart", "core", "--timeout", "1s");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains("error: The restart of core is halted, because after 1 s core/0 is pending on n0 (slow). 1 of 2 instances have restarted.\n", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task What_does_not_run_is_left_out_and_named()
+    public async Task Instances_that_do_not_run_are_skipped_and_named()
     {
         await Running("healthy", "unknown", "healthy", "healthy");
         _instances["core/1"].Detail = "node n1 is dead; it last reported healthy";
         _instances["core/2"].Wanted = false;
-        var run = await CliRun.Of(_daemon, "component", "restart", "core");
+        var run = await CliRun.RunAsync(_daemon, "component", "restart", "core");
 
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
         Assert.EndsWith("note: core/1 is left out: node n1 is dead; it last reported healthy.\nnote: core/2 is left out: it is stopped.\n", run.Error.ToString(), StringComparison.Ordinal);
@@ -103,27 +103,27 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     {
         await Running("healthy", "unknown");
         _instances["core/1"].Detail = "node n1 is dead; it last reported healthy";
-        var run = await CliRun.Of(_daemon, "component", "restart", "core");
+        var run = await CliRun.RunAsync(_daemon, "component", "restart", "core");
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.Equal(
             "note: The only running instance of core restarts. The component is unavailable meanwhile.\nnote: core/1 is left out: node n1 is dead; it last reported healthy.\n", run.Error.ToString());
     }
 
     [Fact]
-    public async Task R5_Ctrl_C_leaves_the_restart_to_the_cluster_and_a_pause_holds_it()
+    public async Task R5_a_restart_continues_after_Ctrl_C_and_can_be_paused()
     {
         await Running("healthy", "healthy", "healthy");
         _instances["core/1"].Detail = Slow;
         using var stop = new CancellationTokenSource();
         var run = new CliRun(_daemon);
-        var running = run.Go(["component", "restart", "core"], stop.Token);
-        await run.Out.Shows("core/1  n1  pending");
+        var running = run.ExecuteAsync(["component", "restart", "core"], stop.Token);
+        await run.Out.WaitForAsync("core/1  n1  pending");
         await stop.CancelAsync();
         Assert.Equal(ExitCode.Interrupted, await running);
         Assert.Contains("note: the change continues in the cluster; 'pryvd component pause core' pauses it.", run.Error.ToString(), StringComparison.Ordinal);
 
         _isPaused = true;
-        var paused = await CliRun.Of(_daemon, "component", "restart", "core");
+        var paused = await CliRun.RunAsync(_daemon, "component", "restart", "core");
         Assert.Equal(ExitCode.Failed, paused.ExitCode);
         Assert.Contains("error: The restart of core is paused: ", paused.Error.ToString(), StringComparison.Ordinal);
     }
@@ -133,43 +133,43 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     [InlineData("restart core", 1, "The only running instance of core restarts. The component is unavailable meanwhile.")]
     [InlineData("stop core", 1, "The only instance of core stops. The component is unavailable until 'pryvd component start core'.")]
     [InlineData("stop core", 2, "All 2 instances of core stop. The component is unavailable until 'pryvd component start core'.")]
-    public async Task What_becomes_of_a_whole_component_is_said_first_and_asked_at_a_terminal_alone(string line, int instances, string said)
+    public async Task An_outage_of_a_whole_component_is_announced_and_needs_confirmation_only_on_a_terminal(string line, int instances, string expected)
     {
         await Running([.. Enumerable.Repeat("healthy", instances)]);
-        string[] words = ["component", .. line.Split(' ')];
-        var no = new CliRun(_daemon) { CanAsk = true, OutIsTerminal = true }.Typing("n\n");
-        Assert.Equal(ExitCode.Failed, await no.Go(words));
-        Assert.StartsWith($"{said}\nContinue? [y/N] ", no.Error.ToString(), StringComparison.Ordinal);
-        Assert.Empty(_daemon.Of<ChangeComponentRequest>());
+        string[] arguments = ["component", .. line.Split(' ')];
+        var no = new CliRun(_daemon) { CanPrompt = true, OutIsTerminal = true }.WithInput("n\n");
+        Assert.Equal(ExitCode.Failed, await no.ExecuteAsync(arguments));
+        Assert.StartsWith($"{expected}\nContinue? [y/N] ", no.Error.ToString(), StringComparison.Ordinal);
+        Assert.Empty(_daemon.RequestsOf<ChangeComponentRequest>());
 
-        var script = await CliRun.Of(_daemon, words);
-        Assert.Equal((ExitCode.Done, $"note: {said}\n"), (script.ExitCode, script.Error.ToString()));
-        var sure = new CliRun(_daemon) { CanAsk = true, OutIsTerminal = true };
-        Assert.Equal((ExitCode.Done, $"note: {said}\n"), (await sure.Go([.. words, "--yes"]), sure.Error.ToString()));
-        Assert.All(_daemon.Of<ChangeComponentRequest>(), request => Assert.Equal(("core", words[1]), (request.Target, request.Change)));
-        Assert.Equal(2, _daemon.Of<ChangeComponentRequest>().Count);
+        var script = await CliRun.RunAsync(_daemon, arguments);
+        Assert.Equal((ExitCode.Done, $"note: {expected}\n"), (script.ExitCode, script.Error.ToString()));
+        var confirmed = new CliRun(_daemon) { CanPrompt = true, OutIsTerminal = true };
+        Assert.Equal((ExitCode.Done, $"note: {expected}\n"), (await confirmed.ExecuteAsync([.. arguments, "--yes"]), confirmed.Error.ToString()));
+        Assert.All(_daemon.RequestsOf<ChangeComponentRequest>(), request => Assert.Equal(("core", arguments[1]), (request.Target, request.Change)));
+        Assert.Equal(2, _daemon.RequestsOf<ChangeComponentRequest>().Count);
     }
 
     [Fact]
-    public async Task A_restart_of_what_is_stopped_says_how_it_is_started()
+    public async Task A_restart_of_a_stopped_component_says_how_to_start_it()
     {
         await Running("stopped");
         _daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = new Component { Name = "core", Stopped = true } });
-        var run = await CliRun.Of(_daemon, "component", "restart", "core");
+        var run = await CliRun.RunAsync(_daemon, "component", "restart", "core");
         Assert.Equal((ExitCode.Done, "core is stopped, so nothing restarts; 'pryvd component start core' starts it.\n"), (run.ExitCode, run.Out.ToString()));
     }
 
     [Fact]
-    public async Task A_restart_on_a_node_that_is_away_does_not_say_that_it_is_under_way()
+    public async Task A_restart_on_an_unreachable_node_is_not_reported_as_in_progress()
     {
         await Running("healthy", "unknown");
-        Assert.StartsWith("core/0 is being restarted; ", (await CliRun.Of(_daemon, "component", "restart", "core/0")).Out.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith("core/0 is being restarted; ", (await CliRun.RunAsync(_daemon, "component", "restart", "core/0")).Out.ToString(), StringComparison.Ordinal);
         _instances["core/0"].Outdated = false;
-        Assert.StartsWith("core/1 is unreachable; it restarts when its node is back", (await CliRun.Of(_daemon, "component", "restart", "core/1")).Out.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith("core/1 is unreachable; it restarts when its node is back", (await CliRun.RunAsync(_daemon, "component", "restart", "core/1")).Out.ToString(), StringComparison.Ordinal);
         Assert.Equal(["core/0", "core/1"], Restarted);
     }
 
-    private IEnumerable<string> Restarted => _daemon.Of<ChangeComponentRequest>().Select(request => request.Target);
+    private IEnumerable<string> Restarted => _daemon.RequestsOf<ChangeComponentRequest>().Select(request => request.Target);
 
     /// <summary>Starts a fake daemon with a component whose instances go through a restart step by step.</summary>
     private async Task Running(params string[] states)
@@ -192,13 +192,13 @@ public sealed class ComponentRestartTests : IAsyncLifetime
                 _toRestart.AddRange(_instances.Values.Where(instance => instance is { Wanted: true, State: not "unknown" }).OrderBy(instance => instance.State == "healthy").Select(instance => instance.Id));
             }
         }));
-        _daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = Look() });
+        _daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = ReadAndAdvance() });
         _daemon.OnStream<WatchComponentsRequest>(async (_, write, stop) =>
         {
-            for (Component? told = null, now = Look(); !now.Equals(told); (told, now) = (now, Look()))
+            for (Component? sent = null, now = ReadAndAdvance(); !now.Equals(sent); (sent, now) = (now, ReadAndAdvance()))
             {
                 await write(new ComponentNews { Component = now });
-                await (told is null ? write(new ComponentNews { Synced = true }) : Task.CompletedTask);
+                await (sent is null ? write(new ComponentNews { Synced = true }) : Task.CompletedTask);
             }
 
             await Task.Delay(Timeout.Infinite, stop);
@@ -206,7 +206,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     }
 
     /// <summary>Returns the current state of the component, and then advances it by one step.</summary>
-    private Component Look()
+    private Component ReadAndAdvance()
     {
         lock (_gate)
         {
@@ -251,7 +251,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         lock (_gate)
         {
             change();
-            return new WriteReply { Index = _daemon.Of<ChangeComponentRequest>().Count };
+            return new WriteReply { Index = _daemon.RequestsOf<ChangeComponentRequest>().Count };
         }
     }
 }

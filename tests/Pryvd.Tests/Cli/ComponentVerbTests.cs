@@ -34,10 +34,10 @@ public sealed class ComponentVerbTests : IDisposable
     [InlineData("component forget-data core/1 --yes", """{ "instance": "core/1", "forget": true }""")]
     [InlineData("component forget-data core/1 --to n3 --yes", """{ "instance": "core/1", "forget": true, "node": "n3" }""")]
     [InlineData("route list", "{ }")]
-    public async Task A_verb_asks_for_what_it_was_told(string line, string request)
+    public async Task A_verb_sends_the_request_that_its_arguments_describe(string line, string request)
     {
         await using var daemon = await FakeDaemon.Started();
-        var run = await CliRun.Of(daemon, line.Split(' '));
+        var run = await CliRun.RunAsync(daemon, line.Split(' '));
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
         Assert.Equal(request, JsonFormatter.Default.Format(daemon.Requests.Last()));
     }
@@ -46,51 +46,51 @@ public sealed class ComponentVerbTests : IDisposable
     [InlineData("show web/1", "web/1")]
     [InlineData("show web", "web/0")]
     [InlineData("explain web/1", "web/1")]
-    public async Task What_ended_by_itself_is_shown_with_the_last_lines_of_its_output(string line, string first)
+    public async Task An_instance_that_exited_is_shown_with_the_last_lines_of_its_output(string line, string first)
     {
-        await using var daemon = await Ended();
+        await using var daemon = await DaemonWithCrashLoop();
         daemon.OnStream<ReadLogsRequest>((request, write, _) => write(new LogLines { Lines = { Enumerable.Range(1, 30).Select(i => new LogLine { Text = ByteString.CopyFromUtf8(i == 30 ? new string('x', 9_000) : $"line {i}") }) } }));
-        string[] words = ["component", .. line.Split(' ')];
-        var run = await CliRun.Of(daemon, words);
+        string[] arguments = ["component", .. line.Split(' ')];
+        var run = await CliRun.RunAsync(daemon, arguments);
 
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
         Assert.Contains(first, run.Out.ToString(), StringComparison.Ordinal);
         Assert.EndsWith($"\n  line 28\n  line 29\n  {new string('x', 500)}\n", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains("last output of web/1; 'pryvd logs web/1' shows more:\n  line 11\n", run.Out.ToString(), StringComparison.Ordinal);
-        Assert.Equal(("web/1", 20, false), daemon.Of<ReadLogsRequest>().Select(request => (request.Instance, request.Tail, request.Follow)).Single());
+        Assert.Equal(("web/1", 20, false), daemon.RequestsOf<ReadLogsRequest>().Select(request => (request.Instance, request.Tail, request.Follow)).Single());
 
-        daemon.OnStreamRefuse<ReadLogsRequest>(new RpcException(new Status(StatusCode.Unavailable, "Node n1 cannot be reached.")));
-        run = await CliRun.Of(daemon, words);
+        daemon.OnStreamReject<ReadLogsRequest>(new RpcException(new Status(StatusCode.Unavailable, "Node n1 cannot be reached.")));
+        run = await CliRun.RunAsync(daemon, arguments);
         Assert.Equal((ExitCode.Done, "note: the last output of web/1 cannot be shown: Node n1 cannot be reached.\n"), (run.ExitCode, run.Error.ToString()));
         Assert.Contains("exit code 1", run.Out.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task What_runs_is_shown_without_its_output_and_an_instance_that_there_is_not_is_not_found()
+    public async Task A_running_instance_is_shown_without_its_output_and_a_missing_one_is_not_found()
     {
-        await using var daemon = await Ended();
-        var run = await CliRun.Of(daemon, "component", "show", "web/0");
+        await using var daemon = await DaemonWithCrashLoop();
+        var run = await CliRun.RunAsync(daemon, "component", "show", "web/0");
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.DoesNotContain("web/1", run.Out.ToString(), StringComparison.Ordinal);
-        Assert.Equal(ExitCode.Done, (await CliRun.Of(daemon, "component", "show", "web", "-o", "json")).ExitCode);
-        Assert.Equal(ExitCode.NotFound, (await CliRun.Of(daemon, "component", "show", "web/2")).ExitCode);
-        Assert.Empty(daemon.Of<ReadLogsRequest>());
+        Assert.Equal(ExitCode.Done, (await CliRun.RunAsync(daemon, "component", "show", "web", "-o", "json")).ExitCode);
+        Assert.Equal(ExitCode.NotFound, (await CliRun.RunAsync(daemon, "component", "show", "web/2")).ExitCode);
+        Assert.Empty(daemon.RequestsOf<ReadLogsRequest>());
     }
 
     [Fact]
-    public async Task What_has_no_node_yet_is_shown_with_the_command_that_says_why()
+    public async Task An_unplaced_instance_is_shown_with_the_command_that_explains_why()
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = new Component { Name = "web", Instances = { new Instance { Id = "web/0", State = "pending" } } } });
-        Assert.Contains("'pryvd component explain web/0' says what it waits for", (await CliRun.Of(daemon, "component", "show", "web")).Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains("'pryvd component explain web/0' says what it waits for", (await CliRun.RunAsync(daemon, "component", "show", "web")).Out.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Scale_asks_for_a_count_and_says_what_there_is()
+    public async Task Scale_requests_a_count_and_reports_the_result()
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<ScaleComponentRequest>(_ => new ApplyComponentsReply { Components = { new ComponentDiff { Name = "core", Change = "changed" } }, Versions = { 4 } });
-        var run = await CliRun.Of(daemon, "component", "scale", "core=3", "--detach");
+        var run = await CliRun.RunAsync(daemon, "component", "scale", "core=3", "--detach");
 
         Assert.Equal((ExitCode.Done, "core has 3 instances now; 'pryvd component show core' shows the progress.\n"), (run.ExitCode, run.Out.ToString()));
         Assert.Equal("""{ "requestId": "id-1", "name": "core", "count": 3 }""", JsonFormatter.Default.Format(daemon.Requests.Last()));
@@ -101,7 +101,7 @@ public sealed class ComponentVerbTests : IDisposable
     [InlineData("core=3", "core/1 to core/2 get none of the data of core/0: each begins with an empty folder, and db of its own")]
     [InlineData("core=1", "")]
     [InlineData("core=1001", "")]
-    public async Task Scale_says_what_new_instances_will_have(string target, string said)
+    public async Task Scale_says_what_new_instances_will_have(string target, string expected)
     {
         await using var daemon = await FakeDaemon.Started();
         var spec = new Pryvd.Model.Components.ComponentSpec
@@ -113,18 +113,18 @@ public sealed class ComponentVerbTests : IDisposable
         };
         daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = new Component { Name = "core", SpecJson = Pryvd.Model.Components.SpecJson.Write(spec) } });
         daemon.On<ScaleComponentRequest>(_ => new ApplyComponentsReply { Versions = { 4 } });
-        Assert.Equal(said, (await CliRun.Of(daemon, "component", "scale", target, "--detach")).Error.ToString() is { Length: > 0 } note ? note[6..Math.Min(note.Length, said.Length + 6)] : "");
+        Assert.Equal(expected, (await CliRun.RunAsync(daemon, "component", "scale", target, "--detach")).Error.ToString() is { Length: > 0 } note ? note[6..Math.Min(note.Length, expected.Length + 6)] : "");
 
-        var asked = new CliRun(daemon) { CanAsk = true, OutIsTerminal = true }.Typing("n\n");
-        await asked.Go(["component", "scale", target, "--detach"]);
-        Assert.Equal(said == "", asked.ExitCode == ExitCode.Done);
+        var interactive = new CliRun(daemon) { CanPrompt = true, OutIsTerminal = true }.WithInput("n\n");
+        await interactive.ExecuteAsync(["component", "scale", target, "--detach"]);
+        Assert.Equal(expected == "", interactive.ExitCode == ExitCode.Done);
     }
 
     [Fact]
-    public async Task Invariant_11_data_is_given_up_by_nobody_who_did_not_say_so_and_a_list_names_the_ways_out()
+    public async Task Invariant_11_data_is_abandoned_only_after_confirmation_and_the_list_shows_how_to_recover()
     {
         await using var daemon = await FakeDaemon.Started();
-        var run = await CliRun.Of(daemon, "component", "forget-data", "core/1");
+        var run = await CliRun.RunAsync(daemon, "component", "forget-data", "core/1");
         Assert.Equal(ExitCode.WrongUsage, run.ExitCode);
         Assert.Contains("All its previous data is abandoned", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Empty(daemon.Requests);
@@ -133,7 +133,7 @@ public sealed class ComponentVerbTests : IDisposable
         {
             Components = { new Component { Name = "core", Instances = { new Instance { Id = "core/1", Node = "n2", State = "data_lost", Detail = "do this or that" } } } },
         });
-        run = await CliRun.Of(daemon, "component", "list");
+        run = await CliRun.RunAsync(daemon, "component", "list");
         Assert.Contains("core/1 on node n2 is without its data: do this or that", run.Error.ToString(), StringComparison.Ordinal);
     }
 
@@ -142,14 +142,14 @@ public sealed class ComponentVerbTests : IDisposable
     [InlineData(2_000, 0, "'pryvd component failover core/1' fails over to its standby on node n3")]
     [InlineData(0, 1_000, "'pryvd backup restore core/1' restores its backup of")]
     [InlineData(0, 1_001, "node n2 came back with a disk from")]
-    public async Task Invariant_11_whoever_is_about_to_give_data_up_hears_what_there_is_of_it(int standbyMs, int diskMs, string said)
+    public async Task Invariant_11_the_prompt_to_abandon_data_names_the_copies_that_exist(int standbyMs, int diskMs, string expected)
     {
         var lost = new Instance { Id = "core/1", Node = "n2", State = "data_lost", SavedMs = 1_000, DiskMs = diskMs, Standby = new Standby { Node = "n3", MomentMs = standbyMs } };
         await using var daemon = await FakeDaemon.Started();
         daemon.On<ListComponentsRequest>(_ => new ListComponentsReply { Components = { new Component { Name = "core", Instances = { lost } } } });
-        var run = new CliRun(daemon) { CanAsk = true }.Typing("n\n");
-        Assert.Equal(ExitCode.Failed, await run.Go(["component", "forget-data", "core/1"]));
-        Assert.Contains(said, run.Error.ToString(), StringComparison.Ordinal);
+        var run = new CliRun(daemon) { CanPrompt = true }.WithInput("n\n");
+        Assert.Equal(ExitCode.Failed, await run.ExecuteAsync(["component", "forget-data", "core/1"]));
+        Assert.Contains(expected, run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -157,7 +157,7 @@ public sealed class ComponentVerbTests : IDisposable
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply { Components = { new ComponentDiff { Name = "web", Change = "unchanged" } } });
-        Assert.Equal(0, (await CliRun.Of(daemon, "component", "plan", Path_)).ExitCode);
+        Assert.Equal(0, (await CliRun.RunAsync(daemon, "component", "plan", Path_)).ExitCode);
 
         daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply
         {
@@ -165,13 +165,13 @@ public sealed class ComponentVerbTests : IDisposable
             Decisions = { new PlannedDecision { Action = "place", Instance = "web/1", Node = "n2", Reason = "spread" } },
             Waits = { new PlanWait { Instance = "web/2", Reason = "no node has the tag" } },
         });
-        var run = await CliRun.Of(daemon, "component", "plan", Path_);
+        var run = await CliRun.RunAsync(daemon, "component", "plan", Path_);
         Assert.Equal(1, run.ExitCode);
         Assert.Equal(
             "~ component web (changed)\n    count: 1 -> 2\n  place web/1 on n2: spread\n  web/2 waits: no node has the tag\n", run.Out.ToString());
 
         daemon.On<PlanComponentsRequest>(_ => throw new RpcException(new Status(StatusCode.InvalidArgument, "web.yaml:1:1: one\nweb.yaml:2:1: two")));
-        run = await CliRun.Of(daemon, "component", "plan", Path_);
+        run = await CliRun.RunAsync(daemon, "component", "plan", Path_);
         Assert.Equal((255, "error: web.yaml:1:1: one\nerror: web.yaml:2:1: two\n"), (run.ExitCode, run.Error.ToString()));
     }
 
@@ -179,22 +179,22 @@ public sealed class ComponentVerbTests : IDisposable
     [InlineData("healthy", "stopping +1/1 .* 2023-11-14")]
     [InlineData("stopped", "stopped +0/1 .* 2023-11-14")]
     [InlineData("unknown", "stopped +0/1 +0 +n1 *$")]
-    public async Task A_list_says_how_it_is_and_not_only_how_it_shall_be(string state, string shown)
+    public async Task A_list_shows_the_actual_state_and_not_only_the_desired_state(string state, string shown)
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<ListComponentsRequest>(_ => new ListComponentsReply
         {
             Components = { new Component { Name = "web", Stopped = true, Instances = { new Instance { Id = "web/0", Node = "n1", State = state, SinceMs = 1_700_000_000_000 } } } },
         });
-        Assert.Matches($"web +{shown}", (await CliRun.Of(daemon, "component", "list")).Out.ToString().TrimEnd('\n'));
+        Assert.Matches($"web +{shown}", (await CliRun.RunAsync(daemon, "component", "list")).Out.ToString().TrimEnd('\n'));
     }
 
     [Fact]
     public async Task R5_a_list_does_not_hide_an_update_that_is_halted()
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<ListComponentsRequest>(_ => new ListComponentsReply { Components = { HealthyWaitTests.Standing("halted", "web/0 is crash_loop", HealthyWaitTests.Web()) } });
-        var run = await CliRun.Of(daemon, "component", "list");
+        daemon.On<ListComponentsRequest>(_ => new ListComponentsReply { Components = { HealthyWaitTests.WithUpdate("halted", "web/0 is crash_loop", HealthyWaitTests.Web()) } });
+        var run = await CliRun.RunAsync(daemon, "component", "list");
         Assert.Contains("running, halted", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains("the update of web is halted: web/0 is crash_loop", run.Error.ToString(), StringComparison.Ordinal);
     }
@@ -204,18 +204,18 @@ public sealed class ComponentVerbTests : IDisposable
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<ChangeComponentRequest>(_ => new WriteReply { Index = 7 });
-        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = HealthyWaitTests.Standing("paused", "", HealthyWaitTests.Web()) });
-        var run = await CliRun.Of(daemon, "component", "promote", "web");
+        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = HealthyWaitTests.WithUpdate("paused", "", HealthyWaitTests.Web()) });
+        var run = await CliRun.RunAsync(daemon, "component", "promote", "web");
         Assert.Contains("paused: it continues after 'pryvd component resume web'", run.Out.ToString(), StringComparison.Ordinal);
     }
 
     /// <summary>Starts a fake daemon with one healthy instance and one in a crash loop.</summary>
-    private static async Task<FakeDaemon> Ended()
+    private static async Task<FakeDaemon> DaemonWithCrashLoop()
     {
-        var ended = HealthyWaitTests.One("web/1", "crash_loop");
-        ended.Detail = "exit code 1";
+        var crashing = HealthyWaitTests.NewInstance("web/1", "crash_loop");
+        crashing.Detail = "exit code 1";
         return (await FakeDaemon.Started())
-            .On<GetComponentRequest>(_ => new GetComponentReply { Component = new Component { Name = "web", Instances = { HealthyWaitTests.One("web/0", "healthy"), ended } } })
-            .On<ExplainInstanceRequest>(_ => new ExplainInstanceReply { Instance = ended });
+            .On<GetComponentRequest>(_ => new GetComponentReply { Component = new Component { Name = "web", Instances = { HealthyWaitTests.NewInstance("web/0", "healthy"), crashing } } })
+            .On<ExplainInstanceRequest>(_ => new ExplainInstanceReply { Instance = crashing });
     }
 }

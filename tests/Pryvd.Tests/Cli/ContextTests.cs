@@ -24,7 +24,7 @@ public sealed class ContextTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_command_goes_to_the_context_that_is_named_before_the_one_that_is_used()
+    public async Task An_explicit_context_overrides_the_current_one()
     {
         await OkAsync("context add here " + _here.Socket);
         await OkAsync("context add there " + _there.Socket);
@@ -32,17 +32,17 @@ public sealed class ContextTests : IAsyncLifetime
         Assert.Contains("*      here", (await OkAsync("context list")).Out.ToString(), StringComparison.Ordinal);
 
         await OkAsync("token list");
-        Assert.Equal((1, 0), Asked());
+        Assert.Equal((1, 0), RequestCounts());
         await OkAsync("token list --context there");
-        Assert.Equal((1, 1), Asked());
+        Assert.Equal((1, 1), RequestCounts());
         await OkAsync("token list", ("PRYVD_CONTEXT", "there"));
-        Assert.Equal((1, 2), Asked());
+        Assert.Equal((1, 2), RequestCounts());
         await OkAsync($"token list --context there --socket {_here.Socket}");
-        Assert.Equal((2, 2), Asked());
+        Assert.Equal((2, 2), RequestCounts());
         await OkAsync("token list", ("PRYVD_CONTEXT", "there"), ("PRYVD_SOCKET", _here.Socket));
-        Assert.Equal((3, 2), Asked());
+        Assert.Equal((3, 2), RequestCounts());
         await OkAsync("token list --context there", ("PRYVD_SOCKET", _here.Socket));
-        Assert.Equal((3, 3), Asked());
+        Assert.Equal((3, 3), RequestCounts());
     }
 
     [Theory]
@@ -57,7 +57,7 @@ public sealed class ContextTests : IAsyncLifetime
     [InlineData("context add a ssh://-x@n1", ExitCode.WrongUsage, "is not a valid address")]
     [InlineData("context add a ssh://n1:99999", ExitCode.WrongUsage, "is not a valid address")]
     [InlineData("context add a https://n1", ExitCode.WrongUsage, "is not a valid address")]
-    public async Task What_cannot_be_is_refused_with_the_reason(string line, int code, string reason)
+    public async Task An_invalid_context_command_is_rejected_with_the_reason(string line, int code, string reason)
     {
         await OkAsync("context add test /s");
 
@@ -75,11 +75,11 @@ public sealed class ContextTests : IAsyncLifetime
 
         Assert.Contains("this machine again", (await OkAsync("context remove there")).Out.ToString(), StringComparison.Ordinal);
 
-        Assert.Contains("""{"name":"default","address":"/run/pryvd/pryvd.sock","used":true}""", Squeezed((await OkAsync("context list -o json")).Out.ToString()), StringComparison.Ordinal);
+        Assert.Contains("""{"name":"default","address":"/run/pryvd/pryvd.sock","used":true}""", WithoutWhitespace((await OkAsync("context list -o json")).Out.ToString()), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_damaged_file_is_named_and_does_not_matter_to_who_names_the_socket()
+    public async Task A_damaged_context_file_is_reported_and_ignored_when_a_socket_is_given()
     {
         Directory.CreateDirectory(_home.In("pryvd"));
         await File.WriteAllTextAsync(_home.In("pryvd/contexts.json"), "[]");
@@ -94,10 +94,10 @@ public sealed class ContextTests : IAsyncLifetime
     {
         var tools = await SshAsync();
         await OkAsync($"context add far ssh://far.example{_there.Socket}");
-        _there.On<GetVarRequest>(_ => throw FakeDaemon.Refusal(Grpc.Core.StatusCode.NotFound, "There is no variable 'x'."));
+        _there.On<GetVarRequest>(_ => throw FakeDaemon.Rejection(Grpc.Core.StatusCode.NotFound, "There is no variable 'x'."));
 
         await OkAsync("token list --context far", ("PATH", tools));
-        Assert.Equal((0, 1), Asked());
+        Assert.Equal((0, 1), RequestCounts());
         var missing = await RunAsync("var get x --context far", ("PATH", tools));
         Assert.Equal((ExitCode.NotFound, true), (missing.ExitCode, missing.Error.ToString()!.Contains("no variable 'x'", StringComparison.Ordinal)));
 
@@ -113,14 +113,14 @@ public sealed class ContextTests : IAsyncLifetime
         Assert.DoesNotContain("run the command on a node", (await RunAsync("backup list --context far", ("PATH", tools))).Error.ToString(), StringComparison.Ordinal);
 
         await OkAsync("context add nobody ssh://far.example/no/socket");
-        var silent = await RunAsync("token list --context nobody --timeout 5s", ("PATH", tools));
-        Assert.Equal(ExitCode.Failed, silent.ExitCode);
-        Assert.Contains("daemon on far.example does not answer", silent.Error.ToString(), StringComparison.Ordinal);
+        var unreachable = await RunAsync("token list --context nobody --timeout 5s", ("PATH", tools));
+        Assert.Equal(ExitCode.Failed, unreachable.ExitCode);
+        Assert.Contains("daemon on far.example does not answer", unreachable.Error.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain(Directory.EnumerateDirectories(Path.GetTempPath(), "pryvd-ssh-*"), folder => File.Exists(Path.Combine(folder, "s")));
     }
 
     [ProgramFact("sshd")]
-    public async Task What_a_login_prints_and_a_persons_own_settings_break_no_command()
+    public async Task Login_banners_and_personal_ssh_settings_break_no_command()
     {
         using var taken = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
         taken.Start();
@@ -131,30 +131,30 @@ public sealed class ContextTests : IAsyncLifetime
 
         await OkAsync("token list --context far --timeout 20s", ("PATH", tools));
 
-        Assert.Equal((0, 1), Asked());
+        Assert.Equal((0, 1), RequestCounts());
     }
 
     /// <summary>
     /// On Windows ssh cannot forward a Unix socket, so pryvd itself runs at the remote end and relays the connection.
     /// </summary>
     [ProgramFact("sshd")]
-    public async Task Connections_go_through_the_streams_of_ssh_where_it_leads_no_socket()
+    public async Task Connections_use_the_streams_of_ssh_when_it_cannot_forward_a_socket()
     {
         var there = Path.Combine(Directory.CreateDirectory(_home.In("there")).FullName, "pryvd");
         await File.WriteAllTextAsync(there, $"#!/bin/sh\nexec {Environment.ProcessPath} {typeof(Daemon).Assembly.Location} \"$@\"\n");
         File.SetUnixFileMode(there, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        var tools = await SshAsync(ofServer: $"""ForceCommand printf 'hello\n'; PATH={_home.In("there")}:$PATH; eval "$SSH_ORIGINAL_COMMAND" """);
+        var tools = await SshAsync(serverSettings: $"""ForceCommand printf 'hello\n'; PATH={_home.In("there")}:$PATH; eval "$SSH_ORIGINAL_COMMAND" """);
         var terminal = new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, In = Stream.Null, Environment = name => name == "PATH" ? tools : null };
 
         using var connection = new Connection(SshPipe.Open(ContextAddress.Parse($"ssh://far.example{_there.Socket}")!, terminal, TimeSpan.FromSeconds(30), default), "far.example");
         await Task.WhenAll(Enumerable.Range(0, 20).Select(async _ => await connection.Tokens.ListTokensAsync(new ListTokensRequest())));
         await using var second = await connection.OpenAsync(default);
 
-        Assert.Equal((0, 20), Asked());
+        Assert.Equal((0, 20), RequestCounts());
     }
 
     [ProgramFact("sshd")]
-    public async Task A_way_that_takes_longer_than_the_timeout_is_given_up()
+    public async Task An_ssh_connection_that_exceeds_the_timeout_fails()
     {
         var tools = await SshAsync("ProxyCommand sh -c 'cat >/dev/null; :'");
         await OkAsync($"context add far ssh://far.example{_there.Socket}");
@@ -166,12 +166,12 @@ public sealed class ContextTests : IAsyncLifetime
     }
 
     /// <summary>Creates an ssh wrapper with its own keys and server, and returns a PATH that starts with it.</summary>
-    private async Task<string> SshAsync(string settings = "", string ofServer = "")
+    private async Task<string> SshAsync(string settings = "", string serverSettings = "")
     {
         var tools = Directory.CreateDirectory(_home.In("tools")).FullName;
         await OutsideProgram.RunAsync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", _home.In("key")]);
         File.Copy(_home.In("key.pub"), _home.In("authorized"));
-        await File.WriteAllTextAsync(_home.In("sshd_config"), $"HostKey {_home.In("key")}\nAuthorizedKeysFile {_home.In("authorized")}\nStrictModes no\nPermitRootLogin yes\nUsePAM no\nPidFile none\n{ofServer}\n");
+        await File.WriteAllTextAsync(_home.In("sshd_config"), $"HostKey {_home.In("key")}\nAuthorizedKeysFile {_home.In("authorized")}\nStrictModes no\nPermitRootLogin yes\nUsePAM no\nPidFile none\n{serverSettings}\n");
         await File.WriteAllTextAsync(_home.In("config"), $"Host *\n  {settings}\n  IdentityFile {_home.In("key")}\n  IdentitiesOnly yes\n  StrictHostKeyChecking no\n  UserKnownHostsFile /dev/null\n  LogLevel ERROR\n  ProxyCommand sh -c 'mkdir -p /run/sshd 2>/dev/null; exec $(command -v sshd) -i -f {_home.In("sshd_config")}'\n");
         var path = Environment.GetEnvironmentVariable("PATH");
         var real = (await OutsideProgram.RunAsync("sh", ["-c", "command -v ssh"])).Trim();
@@ -180,9 +180,9 @@ public sealed class ContextTests : IAsyncLifetime
         return $"{tools}:{path}";
     }
 
-    private (int Here, int There) Asked() => (_here.Of<ListTokensRequest>().Count, _there.Of<ListTokensRequest>().Count);
+    private (int Here, int There) RequestCounts() => (_here.RequestsOf<ListTokensRequest>().Count, _there.RequestsOf<ListTokensRequest>().Count);
 
-    private static string Squeezed(string text) => string.Concat(text.Where(character => !char.IsWhiteSpace(character)));
+    private static string WithoutWhitespace(string text) => string.Concat(text.Where(character => !char.IsWhiteSpace(character)));
 
     private async Task<CliRun> OkAsync(string line, params (string Name, string Value)[] environment)
     {
@@ -199,7 +199,7 @@ public sealed class ContextTests : IAsyncLifetime
             run.Environment[name] = value;
         }
 
-        await run.Go(line.Split(' '));
+        await run.ExecuteAsync(line.Split(' '));
         return run;
     }
 }

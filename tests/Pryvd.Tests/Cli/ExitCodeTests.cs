@@ -18,13 +18,13 @@ public sealed class ExitCodeTests
     [InlineData(StatusCode.Unimplemented, 1)]
     [InlineData(StatusCode.Internal, 1)]
     [InlineData(StatusCode.Unavailable, 3)]
-    public async Task A_refusal_has_its_exit_code_and_prints_nothing_on_stdout(StatusCode code, int exit)
+    public async Task A_rejection_has_its_exit_code_and_prints_nothing_on_stdout(StatusCode code, int exit)
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<GetVarRequest>(_ => throw FakeDaemon.Refusal(code, "Because of this."));
+        daemon.On<GetVarRequest>(_ => throw FakeDaemon.Rejection(code, "Because of this."));
 
         // Only transient errors are retried until the timeout. The others get a long timeout in case the machine is busy.
-        var run = await CliRun.Of(daemon, "var", "get", "a", "--timeout", code == StatusCode.Unavailable ? "2s" : "30s");
+        var run = await CliRun.RunAsync(daemon, "var", "get", "a", "--timeout", code == StatusCode.Unavailable ? "2s" : "30s");
         Assert.Equal((exit, ""), (run.ExitCode, run.Out.ToString()));
         Assert.StartsWith("error: ", run.Error.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", run.Error.ToString(), StringComparison.Ordinal);
@@ -34,11 +34,11 @@ public sealed class ExitCodeTests
     [InlineData(false, "", 3)]
     [InlineData(true, "", 3)]
     [InlineData(true, "n1", 1)]
-    public async Task An_answer_that_does_not_come_is_for_want_of_a_leader_only_if_the_status_says_so(bool quorum, string leader, int exit)
+    public async Task A_timeout_is_blamed_on_a_missing_leader_only_if_the_status_confirms_it(bool quorum, string leader, int exit)
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.Hang<GetVarRequest>().On<StatusRequest>(_ => new StatusReply { State = "running", Quorum = quorum, Leader = leader });
-        var run = await CliRun.Of(daemon, "var", "get", "a", "--timeout", "100ms");
+        var run = await CliRun.RunAsync(daemon, "var", "get", "a", "--timeout", "100ms");
         Assert.Equal(exit, run.ExitCode);
         Assert.Contains("The request timed out", run.Error.ToString(), StringComparison.Ordinal);
     }
@@ -47,44 +47,44 @@ public sealed class ExitCodeTests
     public async Task Where_no_daemon_runs_it_says_how_to_start_it()
     {
         using var folder = new TemporaryFolder();
-        var run = await CliRun.Of(null, "status", "--socket", folder.In("none.sock"));
+        var run = await CliRun.RunAsync(null, "status", "--socket", folder.In("none.sock"));
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains("No daemon runs here", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Contains("'pryvd run'", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task The_socket_of_a_dead_daemon_is_told_from_none()
+    public async Task The_socket_of_a_dead_daemon_is_distinguished_from_a_missing_socket()
     {
         using var folder = new TemporaryFolder();
         await File.WriteAllTextAsync(folder.In("dead.sock"), "");
-        var run = await CliRun.Of(null, "var", "list", "--socket", folder.In("dead.sock"));
+        var run = await CliRun.RunAsync(null, "var", "list", "--socket", folder.In("dead.sock"));
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains("nothing is listening", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_socket_path_that_no_socket_can_have_is_wrong_usage()
+    public async Task A_socket_path_that_is_too_long_is_a_usage_error()
     {
-        var run = await CliRun.Of(null, "status", "--socket", "/tmp/" + new string('x', 200));
+        var run = await CliRun.RunAsync(null, "status", "--socket", "/tmp/" + new string('x', 200));
         Assert.Equal(ExitCode.WrongUsage, run.ExitCode);
     }
 
     [Fact]
-    public async Task A_fault_of_our_own_is_one_sentence()
+    public async Task An_internal_error_is_reported_without_a_stack_trace()
     {
         await using var daemon = await FakeDaemon.Started();
-        var run = await CliRun.Of(daemon, "node", "show", "n1");
+        var run = await CliRun.RunAsync(daemon, "node", "show", "n1");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Equal(2, run.Error.ToString().TrimEnd().Split('\n').Length);
     }
 
     [Fact]
-    public async Task What_a_message_hides_is_made_visible()
+    public async Task Control_characters_in_a_message_are_escaped()
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<GetVarRequest>(_ => throw FakeDaemon.Refusal(StatusCode.NotFound, "no '\u001b[2Jx'"));
-        var run = await CliRun.Of(daemon, "var", "get", "a");
+        daemon.On<GetVarRequest>(_ => throw FakeDaemon.Rejection(StatusCode.NotFound, "no '\u001b[2Jx'"));
+        var run = await CliRun.RunAsync(daemon, "var", "get", "a");
         Assert.Contains("\\u001b[2J", run.Error.ToString(), StringComparison.Ordinal);
     }
 
@@ -99,8 +99,8 @@ public sealed class ExitCodeTests
             await Task.Delay(Timeout.Infinite, cancelled);
         });
         var run = new CliRun(daemon);
-        var running = run.Go(["event", "watch"], stop.Token);
-        await run.Out.Shows("1:1:0");
+        var running = run.ExecuteAsync(["event", "watch"], stop.Token);
+        await run.Out.WaitForAsync("1:1:0");
         await stop.CancelAsync();
         Assert.Equal((ExitCode.Interrupted, ""), (await running, run.Error.ToString()));
     }

@@ -25,7 +25,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
     private readonly TemporaryFolder _folder = new();
     private readonly ConcurrentDictionary<Type, Func<IMessage, Task<IMessage>>> _answers = new();
     private readonly ConcurrentDictionary<Type, Func<IMessage, Func<IMessage, Task>, CancellationToken, Task>> _streams = new();
-    private readonly ConcurrentDictionary<Type, RpcException> _refusals = new();
+    private readonly ConcurrentDictionary<Type, RpcException> _rejections = new();
     private WebApplication? _app;
 
     public string Socket => _folder.In("pryvd.sock");
@@ -35,12 +35,12 @@ internal sealed class FakeDaemon : IAsyncDisposable
     public static async Task<FakeDaemon> Started()
     {
         var daemon = new FakeDaemon();
-        daemon.On<NewRequestIdRequest>(_ => new NewRequestIdReply { RequestId = $"id-{daemon.Of<NewRequestIdRequest>().Count}" });
+        daemon.On<NewRequestIdRequest>(_ => new NewRequestIdReply { RequestId = $"id-{daemon.RequestsOf<NewRequestIdRequest>().Count}" });
         await daemon.Start();
         return daemon;
     }
 
-    public static RpcException Refusal(StatusCode code, string detail, int? pushback = null)
+    public static RpcException Rejection(StatusCode code, string detail, int? pushback = null)
     {
         var trailers = new Metadata();
         if (pushback is { } milliseconds)
@@ -71,13 +71,13 @@ internal sealed class FakeDaemon : IAsyncDisposable
     }
 
     /// <summary>Rejects a streaming call before any message is sent.</summary>
-    public FakeDaemon OnStreamRefuse<TRequest>(RpcException refusal) where TRequest : IMessage
+    public FakeDaemon OnStreamReject<TRequest>(RpcException rejection) where TRequest : IMessage
     {
-        _refusals[typeof(TRequest)] = refusal;
+        _rejections[typeof(TRequest)] = rejection;
         return this;
     }
 
-    public List<TRequest> Of<TRequest>() => [.. Requests.OfType<TRequest>()];
+    public List<TRequest> RequestsOf<TRequest>() => [.. Requests.OfType<TRequest>()];
 
     public async Task Start()
     {
@@ -142,9 +142,9 @@ internal sealed class FakeDaemon : IAsyncDisposable
     private async Task Stream(IMessage request, IServerStreamWriter<IMessage> writer, ServerCallContext context)
     {
         Requests.Enqueue(request);
-        if (_refusals.TryGetValue(request.GetType(), out var refusal))
+        if (_rejections.TryGetValue(request.GetType(), out var rejection))
         {
-            throw refusal;
+            throw rejection;
         }
 
         await context.WriteResponseHeadersAsync([]);

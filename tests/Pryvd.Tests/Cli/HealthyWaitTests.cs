@@ -19,45 +19,45 @@ public sealed class HealthyWaitTests : IDisposable
     [Fact]
     public async Task Apply_waits_until_all_instances_are_healthy_in_the_new_version_and_shows_the_steps()
     {
-        await using var daemon = await Applying();
-        Shows(daemon, Web(One("web/0", "healthy", "still has version 1")), Web(One("web/0", "starting")), Web(One("web/0", "healthy")));
-        var run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes");
+        await using var daemon = await StartDaemon();
+        WatchSends(daemon, Web(NewInstance("web/0", "healthy", "still has version 1")), Web(NewInstance("web/0", "starting")), Web(NewInstance("web/0", "healthy")));
+        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
         Assert.Equal(
             "~ component web (changed)\nweb/0  n1  healthy\nweb/0  n1  starting\nweb/0  n1  healthy\n1 component applied, 1 changed; all instances are healthy.\n",
             run.Out.ToString());
-        Assert.Equal(ComponentApplyTests.Yaml, daemon.Of<ApplyComponentsRequest>()[0].Files[0].Yaml);
-        Assert.Equal(["web"], Assert.Single(daemon.Of<WatchComponentsRequest>()).Names);
+        Assert.Equal(ComponentApplyTests.Yaml, daemon.RequestsOf<ApplyComponentsRequest>()[0].Files[0].Yaml);
+        Assert.Equal(["web"], Assert.Single(daemon.RequestsOf<WatchComponentsRequest>()).Names);
     }
 
     [Fact]
-    public async Task Apply_ends_when_its_update_is_halted_and_when_a_newer_version_took_its_place()
+    public async Task Apply_fails_when_its_update_is_halted_or_replaced_by_a_newer_version()
     {
-        await using var daemon = await Applying();
-        Shows(daemon, Standing("halted", "web/0 is crash_loop: exit code 1", Web(One("web/0", "crash_loop"), One("web/1", "healthy", "still has version 1"))));
-        var run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes");
+        await using var daemon = await StartDaemon();
+        WatchSends(daemon, WithUpdate("halted", "web/0 is crash_loop: exit code 1", Web(NewInstance("web/0", "crash_loop"), NewInstance("web/1", "healthy", "still has version 1"))));
+        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains("its update is halted: web/0 is crash_loop: exit code 1.", run.Error.ToString(), StringComparison.Ordinal);
 
-        Shows(daemon, Web(One("web/0", "starting")), Version(3, Web(One("web/0", "healthy"))));
-        run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes");
+        WatchSends(daemon, Web(NewInstance("web/0", "starting")), Version(3, Web(NewInstance("web/0", "healthy"))));
+        run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.Conflict, run.ExitCode);
         Assert.Contains("Version 2 of web was replaced by version 3", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task R5_apply_waits_for_the_end_of_the_update_and_says_why_a_version_came_back()
+    public async Task R5_apply_waits_for_the_end_of_the_update_and_reports_why_it_was_rolled_back()
     {
-        await using var daemon = await Applying();
-        Shows(daemon, Standing("updating", "", Web(One("web/0", "healthy"))), Standing("updating", "1 of 1", Web(One("web/0", "unhealthy"))), Web(One("web/0", "healthy")));
-        var run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes");
+        await using var daemon = await StartDaemon();
+        WatchSends(daemon, WithUpdate("updating", "", Web(NewInstance("web/0", "healthy"))), WithUpdate("updating", "1 of 1", Web(NewInstance("web/0", "unhealthy"))), Web(NewInstance("web/0", "healthy")));
+        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.Contains("web/0  n1  unhealthy\nweb/0  n1  healthy\n", run.Out.ToString(), StringComparison.Ordinal);
 
-        var back = Standing("rolled_back", "", Version(3, Web(One("web/0", "healthy"))));
-        (back.Update.Failed, back.Update.Reason) = (2, "web/0 crashed");
-        Shows(daemon, Web(One("web/0", "starting")), back);
-        run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes");
+        var rolledBack = WithUpdate("rolled_back", "", Version(3, Web(NewInstance("web/0", "healthy"))));
+        (rolledBack.Update.Failed, rolledBack.Update.Reason) = (2, "web/0 crashed");
+        WatchSends(daemon, Web(NewInstance("web/0", "starting")), rolledBack);
+        run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains("Version 2 of web failed and was rolled back automatically: web/0 crashed.", run.Error.ToString(), StringComparison.Ordinal);
     }
@@ -65,22 +65,22 @@ public sealed class HealthyWaitTests : IDisposable
     [Theory]
     [InlineData("waiting", ExitCode.Done, "1 component applied, 1 changed. look at it.\n")]
     [InlineData("paused", ExitCode.Failed, "updates of web are paused: look at it.")]
-    public async Task R5_apply_leaves_to_a_person_what_waits_for_one(string state, int exitCode, string said)
+    public async Task R5_apply_returns_when_the_update_waits_for_an_operator(string state, int exitCode, string expected)
     {
-        await using var daemon = await Applying();
-        Shows(daemon, Standing(state, "look at it", Web(One("web/0", "healthy"), One("web/1", "healthy", "still has version 1"))));
-        var run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes");
+        await using var daemon = await StartDaemon();
+        WatchSends(daemon, WithUpdate(state, "look at it", Web(NewInstance("web/0", "healthy"), NewInstance("web/1", "healthy", "still has version 1"))));
+        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(exitCode, run.ExitCode);
-        Assert.Contains(said, run.Out.ToString() + run.Error, StringComparison.Ordinal);
+        Assert.Contains(expected, run.Out.ToString() + run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task V5_each_instance_has_one_line_on_a_terminal()
     {
-        await using var daemon = await Applying();
-        Shows(daemon, Web(One("web/0", "starting"), One("web/1", "healthy")), Web(One("web/0", "healthy"), One("web/1", "healthy")));
+        await using var daemon = await StartDaemon();
+        WatchSends(daemon, Web(NewInstance("web/0", "starting"), NewInstance("web/1", "healthy")), Web(NewInstance("web/0", "healthy"), NewInstance("web/1", "healthy")));
         var run = new CliRun(daemon) { OutIsTerminal = true };
-        Assert.Equal(ExitCode.Done, await run.Go(["component", "apply", Path_, "--yes"]));
+        Assert.Equal(ExitCode.Done, await run.ExecuteAsync(["component", "apply", Path_, "--yes"]));
         Assert.Contains("\u001b[2Aweb/0  n1  healthy\u001b[K\nweb/1  n1  healthy\u001b[K\n", run.Out.ToString(), StringComparison.Ordinal);
     }
 
@@ -89,155 +89,155 @@ public sealed class HealthyWaitTests : IDisposable
     /// is synced.
     /// </summary>
     [Fact]
-    public async Task Apply_waits_on_when_the_daemon_goes_away_and_comes_back()
+    public async Task Apply_keeps_waiting_across_a_restart_of_the_daemon()
     {
-        await using var daemon = await Applying();
+        await using var daemon = await StartDaemon();
         daemon.OnStream<WatchComponentsRequest>(async (_, write, stop) =>
         {
-            var isBack = daemon.Of<WatchComponentsRequest>().Count > 2;
-            await write(new ComponentNews { Component = Web(One("web/0", isBack ? "healthy" : "starting")) });
-            await (daemon.Of<WatchComponentsRequest>().Count == 2 ? throw FakeDaemon.Refusal(StatusCode.Unavailable, "going away") : write(Synced));
+            var isBack = daemon.RequestsOf<WatchComponentsRequest>().Count > 2;
+            await write(new ComponentNews { Component = Web(NewInstance("web/0", isBack ? "healthy" : "starting")) });
+            await (daemon.RequestsOf<WatchComponentsRequest>().Count == 2 ? throw FakeDaemon.Rejection(StatusCode.Unavailable, "going away") : write(Synced));
             await (isBack ? Task.Delay(Timeout.Infinite, stop) : Task.CompletedTask);
         });
-        Assert.Equal(ExitCode.Done, (await CliRun.Of(daemon, "component", "apply", Path_, "--yes")).ExitCode);
-        Assert.Equal(3, daemon.Of<WatchComponentsRequest>().Count);
+        Assert.Equal(ExitCode.Done, (await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes")).ExitCode);
+        Assert.Equal(3, daemon.RequestsOf<WatchComponentsRequest>().Count);
     }
 
     [Fact]
-    public async Task What_is_applied_to_a_stopped_component_is_not_called_healthy()
+    public async Task A_stopped_component_is_not_reported_as_healthy_after_apply()
     {
-        await using var daemon = await Applying();
-        var stopped = Web(One("web/0", "stopped", ""));
+        await using var daemon = await StartDaemon();
+        var stopped = Web(NewInstance("web/0", "stopped", ""));
         stopped.Stopped = true;
-        Shows(daemon, stopped);
-        var run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes");
+        WatchSends(daemon, stopped);
+        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.EndsWith("\n1 component applied, 1 changed.\n", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains("component web is stopped, so none of it runs; 'pryvd component start web' starts it.", run.Error.ToString(), StringComparison.Ordinal);
-        Assert.Contains("\"healthy\": false", (await CliRun.Of(daemon, "component", "apply", Path_, "--yes", "-o", "json")).Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains("\"healthy\": false", (await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes", "-o", "json")).Out.ToString(), StringComparison.Ordinal);
     }
 
     /// <summary>The stop must be complete because the operator may copy the data next.</summary>
     [Fact]
-    public async Task A_stop_waits_until_the_programs_have_ended_and_names_those_that_nobody_can_ask()
+    public async Task A_stop_waits_until_the_instances_have_exited_and_names_the_unreachable_ones()
     {
-        await using var daemon = await Applying();
-        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = Web(One("web/0", "healthy")) }).On<ChangeComponentRequest>(_ => new WriteReply { Index = 7 });
-        var away = One("web/1", "unknown", "");
-        away.Detail = "node n2 is dead; it last reported healthy";
-        Component[] steps = [Web(One("web/0", "healthy", "is to stop"), away), Web(One("web/0", "stopped", ""), away)];
+        await using var daemon = await StartDaemon();
+        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = Web(NewInstance("web/0", "healthy")) }).On<ChangeComponentRequest>(_ => new WriteReply { Index = 7 });
+        var unreachable = NewInstance("web/1", "unknown", "");
+        unreachable.Detail = "node n2 is dead; it last reported healthy";
+        Component[] steps = [Web(NewInstance("web/0", "healthy", "is to stop"), unreachable), Web(NewInstance("web/0", "stopped", ""), unreachable)];
         steps.ToList().ForEach(step => step.Stopped = true);
-        Shows(daemon, steps);
-        var run = await CliRun.Of(daemon, "component", "stop", "web");
+        WatchSends(daemon, steps);
+        var run = await CliRun.RunAsync(daemon, "component", "stop", "web");
         Assert.EndsWith("web/0  n1  stopped\nweb is stopped; 'pryvd component start web' starts it.\n", run.Out.ToString(), StringComparison.Ordinal);
         Assert.EndsWith("note: web/1 may still run: node n2 is dead; it last reported healthy.\n", run.Error.ToString(), StringComparison.Ordinal);
 
-        Shows(daemon, steps[0]);
-        run = await CliRun.Of(daemon, "component", "stop", "web", "--timeout", "1s");
+        WatchSends(daemon, steps[0]);
+        run = await CliRun.RunAsync(daemon, "component", "stop", "web", "--timeout", "1s");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains("web is being stopped, but after 1 s web/0 is to stop.", run.Error.ToString(), StringComparison.Ordinal);
-        Assert.StartsWith("web is being stopped; ", (await CliRun.Of(daemon, "component", "stop", "web", "--detach")).Out.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith("web is being stopped; ", (await CliRun.RunAsync(daemon, "component", "stop", "web", "--detach")).Out.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_delete_waits_until_the_component_is_gone_or_only_lost_nodes_have_it()
     {
-        await using var daemon = await Applying();
+        await using var daemon = await StartDaemon();
         daemon.On<DeleteComponentRequest>(_ => new WriteReply { Index = 7 });
-        Component[] steps = [Web(One("web/0", "healthy", "is to stop"), One("web/1", "unknown", "")), Web(One("web/1", "unknown", ""))];
+        Component[] steps = [Web(NewInstance("web/0", "healthy", "is to stop"), NewInstance("web/1", "unknown", "")), Web(NewInstance("web/1", "unknown", ""))];
         steps.ToList().ForEach(step => step.Deleting = true);
-        Shows(daemon, steps);
-        var run = await CliRun.Of(daemon, "component", "delete", "web", "--yes");
+        WatchSends(daemon, steps);
+        var run = await CliRun.RunAsync(daemon, "component", "delete", "web", "--yes");
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
         Assert.EndsWith("note: the deletion of web completes when the node of web/1 can be reached.\n", run.Error.ToString(), StringComparison.Ordinal);
 
-        Shows(daemon, steps[0]);
-        run = await CliRun.Of(daemon, "component", "delete", "web", "--yes", "--timeout", "1s");
+        WatchSends(daemon, steps[0]);
+        run = await CliRun.RunAsync(daemon, "component", "delete", "web", "--yes", "--timeout", "1s");
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.Contains("note: after 1 s web is still being deleted: web/0", run.Error.ToString(), StringComparison.Ordinal);
 
-        Shows(daemon, steps[0], Web(One("web/0", "starting")));
-        Assert.Empty((await CliRun.Of(daemon, "component", "delete", "web", "--yes")).Error.ToString());
+        WatchSends(daemon, steps[0], Web(NewInstance("web/0", "starting")));
+        Assert.Empty((await CliRun.RunAsync(daemon, "component", "delete", "web", "--yes")).Error.ToString());
     }
 
     [Theory]
     [InlineData("its last version stays for a week.", "removed; its last version stays for a week.")]
     [InlineData("", "removed; its data stays on its nodes.")]
-    public async Task Who_is_asked_about_a_delete_reads_what_the_daemon_keeps(string kept, string asked)
+    public async Task The_delete_prompt_says_what_the_daemon_keeps(string afterDelete, string prompt)
     {
-        await using var daemon = await Applying();
-        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = Web(One("web/0", "healthy")), AfterDelete = kept });
+        await using var daemon = await StartDaemon();
+        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = Web(NewInstance("web/0", "healthy")), AfterDelete = afterDelete });
 
-        Assert.Contains(asked, (await CliRun.Of(daemon, "component", "delete", "web")).Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(prompt, (await CliRun.RunAsync(daemon, "component", "delete", "web")).Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task M13_a_daemon_that_is_older_than_the_program_still_takes_what_is_applied()
+    public async Task M13_a_daemon_older_than_the_CLI_still_accepts_an_apply()
     {
-        await using var daemon = await Applying();
-        daemon.OnStreamRefuse<WatchComponentsRequest>(FakeDaemon.Refusal(StatusCode.Unimplemented, "unknown method"));
-        var run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes");
-        Assert.Single(daemon.Of<ApplyComponentsRequest>());
+        await using var daemon = await StartDaemon();
+        daemon.OnStreamReject<WatchComponentsRequest>(FakeDaemon.Rejection(StatusCode.Unimplemented, "unknown method"));
+        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
+        Assert.Single(daemon.RequestsOf<ApplyComponentsRequest>());
         Assert.Contains("error: The change continues in the cluster, but the daemon is older", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Apply_ends_when_its_component_is_deleted_meanwhile()
     {
-        await using var daemon = await Applying();
+        await using var daemon = await StartDaemon();
         daemon.OnStream<WatchComponentsRequest>(async (_, write, stop) =>
         {
-            await write(new ComponentNews { Component = Web(One("web/0", "starting")) });
+            await write(new ComponentNews { Component = Web(NewInstance("web/0", "starting")) });
             await write(Synced);
             await write(new ComponentNews { Component = new Component { Name = "web" }, Removed = true });
             await Task.Delay(Timeout.Infinite, stop);
         });
-        var run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes");
+        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.NotFound, run.ExitCode);
         Assert.Contains("Component web was deleted before all of it was healthy.", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Apply_says_what_it_waited_for_when_its_time_is_over()
+    public async Task Apply_says_what_it_waited_for_when_it_times_out()
     {
-        await using var daemon = await Applying();
-        Shows(daemon, Web(One("web/0", "crash_loop"), new Instance { Id = "web/1", State = "pending", Missing = "has no node yet" }));
-        var run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes", "--timeout", "1s");
+        await using var daemon = await StartDaemon();
+        WatchSends(daemon, Web(NewInstance("web/0", "crash_loop"), new Instance { Id = "web/1", State = "pending", Missing = "has no node yet" }));
+        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes", "--timeout", "1s");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains("after 1 s not all instances are healthy: web/0 is crash_loop; web/1 has no node yet.", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Contains("pryvd component explain web/0", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Apply_does_not_wait_for_minutes_when_all_that_is_missing_is_in_a_crash_loop()
+    public async Task Apply_fails_early_when_all_remaining_instances_are_in_a_crash_loop()
     {
-        await using var daemon = await Applying();
-        Shows(daemon, Web(One("web/0", "crash_loop")), Web(One("web/0", "starting")));
-        var run = new CliRun(daemon) { Clock = new HastyClock() };
-        Assert.Equal(ExitCode.Failed, await run.Go(["component", "apply", Path_, "--yes"]));
+        await using var daemon = await StartDaemon();
+        WatchSends(daemon, Web(NewInstance("web/0", "crash_loop")), Web(NewInstance("web/0", "starting")));
+        var run = new CliRun(daemon) { Clock = new FastClock() };
+        Assert.Equal(ExitCode.Failed, await run.ExecuteAsync(["component", "apply", Path_, "--yes"]));
         Assert.Contains("some instances do not become healthy: web/0 is starting.", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Contains("'pryvd component explain web/0' says why and shows its last output", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Scale_says_soon_why_an_instance_gets_no_node_and_waits_on()
+    public async Task Scale_explains_early_why_an_instance_has_no_node_and_keeps_waiting()
     {
-        await using var daemon = await Applying();
-        var isTold = new TaskCompletionSource();
+        await using var daemon = await StartDaemon();
+        var explained = new TaskCompletionSource();
         daemon.On<ScaleComponentRequest>(_ => new ApplyComponentsReply { Components = { new ComponentDiff { Name = "web", Change = "changed" } }, Versions = { 2 } });
         daemon.On<ExplainInstanceRequest>(_ =>
         {
-            isTold.TrySetResult();
+            explained.TrySetResult();
             return new ExplainInstanceReply { Next = { "its data is on two nodes" } };
         });
         daemon.OnStream<WatchComponentsRequest>(async (_, write, stop) =>
         {
             await write(new ComponentNews { Component = Web(new Instance { Id = "web/0", State = "pending", Missing = "has no node yet" }) });
             await write(Synced);
-            await isTold.Task.WaitAsync(stop);
-            await write(new ComponentNews { Component = Web(One("web/0", "healthy")) });
+            await explained.Task.WaitAsync(stop);
+            await write(new ComponentNews { Component = Web(NewInstance("web/0", "healthy")) });
             await Task.Delay(Timeout.Infinite, stop);
         });
-        var run = await CliRun.Of(daemon, "component", "scale", "web=1", "--timeout", "60s");
+        var run = await CliRun.RunAsync(daemon, "component", "scale", "web=1", "--timeout", "60s");
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.Contains("web/0 has no node yet: its data is on two nodes", run.Error.ToString(), StringComparison.Ordinal);
     }
@@ -251,12 +251,12 @@ public sealed class HealthyWaitTests : IDisposable
     [InlineData("healthy", "runs on n1, but file a.conf could not be made anew")]
     public async Task A_template_over_a_limit_is_refused_at_once(string state, string missing)
     {
-        await using var daemon = await Applying();
-        var refused = One("web/0", state, missing);
+        await using var daemon = await StartDaemon();
+        var refused = NewInstance("web/0", state, missing);
         refused.Note = "template_refused";
-        Shows(daemon, Web(refused));
+        WatchSends(daemon, Web(refused));
         var began = TimeProvider.System.GetTimestamp();
-        var run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes");
+        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains($"web/0 {missing}", run.Error.ToString(), StringComparison.Ordinal);
         Assert.InRange(TimeProvider.System.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromSeconds(15));
@@ -264,14 +264,14 @@ public sealed class HealthyWaitTests : IDisposable
 
     /// <summary>The node renders the files shortly after it receives the new version.</summary>
     [Fact]
-    public async Task A_file_that_cannot_be_made_is_told_although_the_instance_was_healthy_at_first()
+    public async Task A_file_that_cannot_be_rendered_is_reported_although_the_instance_was_healthy_at_first()
     {
-        await using var daemon = await Applying();
+        await using var daemon = await StartDaemon();
         daemon.On<ApplyComponentsRequest>(_ => new ApplyComponentsReply { Components = { new ComponentDiff { Name = "web", Change = "changed", Fields = { new FieldDiff { Path = "files.a.conf.template" } } } }, Versions = { 2 } });
-        var refused = One("web/0", "healthy", "runs on n1, but file a.conf could not be made anew");
+        var refused = NewInstance("web/0", "healthy", "runs on n1, but file a.conf could not be made anew");
         refused.Note = "template_refused";
-        Shows(daemon, Web(One("web/0", "healthy")), Web(refused));
-        var run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes");
+        WatchSends(daemon, Web(NewInstance("web/0", "healthy")), Web(refused));
+        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains("web/0 runs on n1, but file a.conf could not be made anew", run.Error.ToString(), StringComparison.Ordinal);
     }
@@ -279,7 +279,7 @@ public sealed class HealthyWaitTests : IDisposable
     private static ComponentNews Synced => new() { Synced = true };
 
     /// <summary>Makes the watch send the initial state of the component, then each change, and then stay idle.</summary>
-    internal static void Shows(FakeDaemon daemon, params Component[] steps) => daemon.OnStream<WatchComponentsRequest>(async (_, write, stop) =>
+    internal static void WatchSends(FakeDaemon daemon, params Component[] steps) => daemon.OnStream<WatchComponentsRequest>(async (_, write, stop) =>
     {
         foreach (var (component, number) in steps.Select((component, number) => (component, number)))
         {
@@ -290,16 +290,16 @@ public sealed class HealthyWaitTests : IDisposable
         await Task.Delay(Timeout.Infinite, stop);
     });
 
-    internal static async Task<FakeDaemon> Applying()
+    internal static async Task<FakeDaemon> StartDaemon()
     {
         var daemon = await FakeDaemon.Started();
         daemon.On<ApplyComponentsRequest>(_ => new ApplyComponentsReply { Index = 7, Components = { new ComponentDiff { Name = "web", Change = "changed" } }, Versions = { 2 } });
-        Shows(daemon, Web());
+        WatchSends(daemon, Web());
         return daemon;
     }
 
     /// <summary>A clock that runs ten times as fast.</summary>
-    internal sealed class HastyClock : TimeProvider
+    internal sealed class FastClock : TimeProvider
     {
         public override long GetTimestamp() => base.GetTimestamp() * 10;
     }
@@ -312,13 +312,13 @@ public sealed class HealthyWaitTests : IDisposable
         return component;
     }
 
-    internal static Component Standing(string state, string detail, Component component)
+    internal static Component WithUpdate(string state, string detail, Component component)
     {
         component.Update = new ComponentUpdate { State = state, Detail = detail };
         return component;
     }
 
     /// <param name="missing">The unmet condition, or null to derive it from the state.</param>
-    internal static Instance One(string id, string state, string? missing = null) =>
+    internal static Instance NewInstance(string id, string state, string? missing = null) =>
         new() { Id = id, Node = "n1", State = state, Wanted = true, SpecVersion = 2, Missing = missing ?? (state == "healthy" ? "" : $"is {state}") };
 }

@@ -18,7 +18,7 @@ public sealed class JobVerbTests
         await using var daemon = await FakeDaemon.Started();
         daemon.On<GetJobRequest>(_ => new GetJobReply { Job = Moving });
         var run = new CliRun(daemon) { OutIsTerminal = true, Width = 80, Environment = { ["NO_COLOR"] = "1" } };
-        await run.Go(["job", "show", "1"]);
+        await run.ExecuteAsync(["job", "show", "1"]);
 
         Assert.Equal(
             """
@@ -59,7 +59,7 @@ public sealed class JobVerbTests
         daemon.OnStream<WatchComponentsRequest>((_, _, stop) => Task.Delay(Timeout.Infinite, stop));
         using var stop = new CancellationTokenSource();
         var run = new CliRun(daemon);
-        var running = run.Go(line.Split(' '), stop.Token);
+        var running = run.ExecuteAsync(line.Split(' '), stop.Token);
         await Task.WhenAny(watched.Task, running).WaitAsync(TimeSpan.FromSeconds(20));
         await stop.CancelAsync();
 
@@ -68,7 +68,7 @@ public sealed class JobVerbTests
     }
 
     [Fact]
-    public async Task A_node_is_drained_when_what_has_left_it_is_well_elsewhere()
+    public async Task A_node_is_drained_when_its_instances_are_healthy_elsewhere()
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<OperateNodeRequest>(_ => new WriteReply()).On<GetNodeRequest>(_ => new GetNodeReply { Node = new Node { Name = "n3" } });
@@ -80,18 +80,18 @@ public sealed class JobVerbTests
             await write(On("n1", "healthy"));
             await Task.Delay(Timeout.Infinite, stop);
         });
-        var run = await CliRun.Of(daemon, "node", "drain", "n3");
+        var run = await CliRun.RunAsync(daemon, "node", "drain", "n3");
 
         Assert.StartsWith("core/0  n1  starting\ncore/0  n1  healthy\nn3 is drained: nothing is left there", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Equal("", run.Error.ToString());
     }
 
     [Fact]
-    public async Task A_list_tells_a_node_that_is_drained_from_one_that_is_being_drained()
+    public async Task A_list_distinguishes_drained_from_draining_nodes()
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<ListNodesRequest>(_ => new ListNodesReply { Nodes = { new Node { Name = "n1", State = "draining", Drained = true }, new Node { Name = "n2", State = "draining" } } });
-        Assert.Matches(@"n1 +drained .*\nn2 +draining ", (await CliRun.Of(daemon, "node", "list")).Out.ToString());
+        Assert.Matches(@"n1 +drained .*\nn2 +draining ", (await CliRun.RunAsync(daemon, "node", "list")).Out.ToString());
     }
 
     private static ComponentNews On(string node, string state) => new()

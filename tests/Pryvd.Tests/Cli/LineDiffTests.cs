@@ -13,28 +13,28 @@ public sealed class LineDiffTests
     [InlineData("a\nb\n", "", "- a|- b")]
     [InlineData("a\nb", "a\nb\n", "  a|- b (without an end of line)|+ b")]
     [InlineData("1\n2\n3\n4\n5\n6\n7\n8\n9\n", "0\n2\n3\n4\n5\n6\n7\n8\n0\n", "- 1|+ 0|  2|  3|…|  7|  8|- 9|+ 0")]
-    public void Lines_that_differ_are_shown_with_those_around_them(string old, string now, string shown) => Assert.Equal(shown, string.Join('|', LineDiff.Of(old, now)));
+    public void Lines_that_differ_are_shown_with_those_around_them(string old, string now, string shown) => Assert.Equal(shown, string.Join('|', LineDiff.Compute(old, now)));
 
     [Fact]
-    public void What_goes_and_what_comes_makes_up_for_the_difference()
+    public void Removed_and_added_lines_account_for_the_whole_difference()
     {
         var random = new Random(1);
         for (var i = 0; i < 1_000; i++)
         {
-            MakesUp(LinesOf(random), LinesOf(random));
+            AssertDiffIsComplete(LinesOf(random), LinesOf(random));
         }
     }
 
-    private static void MakesUp(List<string> before, List<string> after)
+    private static void AssertDiffIsComplete(List<string> before, List<string> after)
     {
-        var lines = LineDiff.Of(Text(before), Text(after)).ToList();
-        var (gone, come) = (lines.Where(line => line[0] == '-').ToList(), lines.Where(line => line[0] == '+').ToList());
+        var lines = LineDiff.Compute(Text(before), Text(after)).ToList();
+        var (removed, added) = (lines.Where(line => line[0] == '-').ToList(), lines.Where(line => line[0] == '+').ToList());
 
         Assert.Equal(before.SequenceEqual(after), lines.Count == 0);
-        Assert.Equal(before.Count - gone.Count, after.Count - come.Count);
+        Assert.Equal(before.Count - removed.Count, after.Count - added.Count);
         Assert.Equal(
-            before.Concat(come.Select(line => line[2..])).Order(StringComparer.Ordinal),
-            after.Concat(gone.Select(line => line[2..])).Order(StringComparer.Ordinal));
+            before.Concat(added.Select(line => line[2..])).Order(StringComparer.Ordinal),
+            after.Concat(removed.Select(line => line[2..])).Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed class LineDiffTests
             Words = { new FieldDiff { Path = "files.web.conf.template", Old = "\"listen 80;\\n\\troot /a;\\n\"", New = "\"listen 80;\\n\\troot /b;\\n\"" }, new FieldDiff { Path = "count", Old = "1", New = "2" } },
         };
 
-        Assert.Equal(["~ component web (changed)", "    files.web.conf.template:", "        listen 80;", "      - \troot /a;", "      + \troot /b;", "    count: 1 -> 2"], ComponentText.Lines([diff]));
+        Assert.Equal(["~ component web (changed)", "    files.web.conf.template:", "        listen 80;", "      - \troot /a;", "      + \troot /b;", "    count: 1 -> 2"], ComponentFormatter.Lines([diff]));
     }
 
     private static List<string> LinesOf(Random random) => [.. Enumerable.Range(0, random.Next(12)).Select(_ => $"{random.Next(3)}")];

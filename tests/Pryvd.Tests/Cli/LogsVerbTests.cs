@@ -20,25 +20,25 @@ public sealed class LogsVerbTests
         {
             Lines = { written.Select(text => new LogLine { Stream = text == "!" ? InstanceLog.OwnStream : "stdout", Text = ByteString.CopyFromUtf8(text == "!" ? InstanceLog.StartsAgain : text) }) },
         }));
-        var run = await CliRun.Of(daemon, "component", "show", "web");
+        var run = await CliRun.RunAsync(daemon, "component", "show", "web");
         Assert.EndsWith("shows more:\n  of now\n  more\n  [pryvd: starts again, and has written nothing since]\n", run.Out.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Of_several_parts_those_that_are_not_well_are_shown()
+    public async Task Only_the_output_of_unhealthy_parts_is_shown()
     {
         await using var daemon = await FakeDaemon.Started();
         var wiki = new Instance { Id = "wiki/0", Node = "n1", State = "crash_loop", Detail = "db: it ended by itself with exit code 1; web: waits until db is healthy", Parts = { "web", "db", "cache" } };
         daemon.On<ExplainInstanceRequest>(_ => new ExplainInstanceReply { Instance = wiki });
-        await CliRun.Of(daemon, "component", "explain", "wiki/0");
-        Assert.Equal(["wiki/0/web", "wiki/0/db"], daemon.Of<ReadLogsRequest>().Select(request => request.Instance));
+        await CliRun.RunAsync(daemon, "component", "explain", "wiki/0");
+        Assert.Equal(["wiki/0/web", "wiki/0/db"], daemon.RequestsOf<ReadLogsRequest>().Select(request => request.Instance));
     }
 
     [Theory]
     [InlineData("starting", "  of old\n  [pryvd: starts again]\n  of now\n")]
     [InlineData("unhealthy", "  of now\n")]
     [InlineData("healthy", null)]
-    public async Task Explain_shows_the_output_of_what_is_not_well_and_between_two_crashes_also_that_of_the_run_before(string state, string? shown)
+    public async Task Explain_shows_the_output_of_an_unhealthy_instance_and_between_crashes_that_of_the_previous_run(string state, string? shown)
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<ExplainInstanceRequest>(_ => new ExplainInstanceReply { Instance = new Instance { Id = "web/1", Node = "n1", State = state } });
@@ -46,14 +46,14 @@ public sealed class LogsVerbTests
         {
             Lines = { new[] { "of old", InstanceLog.StartsAgain, "of now" }.Select(text => new LogLine { Stream = text == InstanceLog.StartsAgain ? InstanceLog.OwnStream : "stdout", Text = ByteString.CopyFromUtf8(text) }) },
         }));
-        var said = (await CliRun.Of(daemon, "component", "explain", "web/1")).Out.ToString();
-        Assert.Equal(shown, said.Split("last output of web/1; 'pryvd logs web/1' shows more:\n").ElementAtOrDefault(1));
+        var output = (await CliRun.RunAsync(daemon, "component", "explain", "web/1")).Out.ToString();
+        Assert.Equal(shown, output.Split("last output of web/1; 'pryvd logs web/1' shows more:\n").ElementAtOrDefault(1));
     }
 
     [Theory]
     [InlineData("--since", "2 minutes ago\n")]
     [InlineData("--until", "30 minutes ago\n")]
-    public async Task Logs_of_a_time_have_all_that_was_written_then_and_nothing_else(string flag, string shown)
+    public async Task Since_and_until_select_exactly_the_lines_of_their_time_range(string flag, string shown)
     {
         await using var daemon = await FakeDaemon.Started();
         var now = DateTimeOffset.UtcNow;
@@ -61,8 +61,8 @@ public sealed class LogsVerbTests
         {
             Lines = { new[] { 30, 2 }.Select(age => new LogLine { TimeMs = now.AddMinutes(-age).ToUnixTimeMilliseconds(), Stream = "stdout", Text = ByteString.CopyFromUtf8($"{age} minutes ago") }) },
         }));
-        Assert.Equal(shown, (await CliRun.Of(daemon, "logs", "core/0", flag, "10m")).Out.ToString());
-        Assert.Equal(0, daemon.Of<ReadLogsRequest>()[0].Tail);
+        Assert.Equal(shown, (await CliRun.RunAsync(daemon, "logs", "core/0", flag, "10m")).Out.ToString());
+        Assert.Equal(0, daemon.RequestsOf<ReadLogsRequest>()[0].Tail);
     }
 
     [Fact]
@@ -74,28 +74,28 @@ public sealed class LogsVerbTests
         {
             Lines = { (request.Instance == "web/0" ? new[] { 1, 4, 0 } : [2, 3, 5]).Select(time => new LogLine { TimeMs = time, Stream = "stdout", Text = ByteString.CopyFromUtf8($"{time}") }) },
         }));
-        var run = await CliRun.Of(daemon, "logs", "web", "-n", "3");
+        var run = await CliRun.RunAsync(daemon, "logs", "web", "-n", "3");
         Assert.Equal("web/0  1\nweb/1  2\nweb/1  3\nweb/0  4\nweb/0  0\nweb/1  5\n", run.Out.ToString());
     }
 
     [Theory]
     [InlineData(true, "core/0  \ufffd\tb\\u001b[2J\ncore/1  \ufffd\tb\\u001b[2J\n")]
     [InlineData(false, "core/0  \u00e4\tb\u001b[2J\ncore/1  \u00e4\tb\u001b[2J\n")]
-    public async Task V5_logs_of_a_component_are_those_of_all_its_instances_and_leave_a_pipe_byte_by_byte(bool isTerminal, string shown)
+    public async Task V5_logs_of_a_component_cover_all_instances_and_reach_a_pipe_unchanged(bool isTerminal, string shown)
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = new Component { Name = "core", Instances = { new Instance { Id = "core/0" }, new Instance { Id = "core/1" } } } });
         var line = new LogLine { Stream = "stdout", Text = ByteString.CopyFrom("\u00e4\tb\u001b[2J", Encoding.Latin1) };
         daemon.OnStream<ReadLogsRequest>((_, write, _) => write(new LogLines { Lines = { line } }));
         var run = new CliRun(daemon) { OutIsTerminal = isTerminal, Pipe = isTerminal ? null : new MemoryStream() };
-        await run.Go(["logs", "core"]);
+        await run.ExecuteAsync(["logs", "core"]);
 
         Assert.Equal(shown, isTerminal ? run.Out.ToString() : Encoding.Latin1.GetString(run.Pipe!.ToArray()));
-        Assert.Equal(["core/0", "core/1"], daemon.Of<ReadLogsRequest>().Select(request => request.Instance));
+        Assert.Equal(["core/0", "core/1"], daemon.RequestsOf<ReadLogsRequest>().Select(request => request.Instance));
     }
 
     [Fact]
-    public async Task V5_followed_logs_of_a_component_take_in_new_instances()
+    public async Task V5_followed_logs_of_a_component_include_new_instances()
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = new Component { Name = "core" } });
@@ -113,9 +113,9 @@ public sealed class LogsVerbTests
         });
         using var stop = new CancellationTokenSource();
         var run = new CliRun(daemon);
-        var running = run.Go(["logs", "core", "-f"], stop.Token);
-        await run.Out.Shows("core/0  up");
-        await run.Out.Shows("core/1  up");
+        var running = run.ExecuteAsync(["logs", "core", "-f"], stop.Token);
+        await run.Out.WaitForAsync("core/0  up");
+        await run.Out.WaitForAsync("core/1  up");
         await stop.CancelAsync();
         Assert.Equal(ExitCode.Interrupted, await running);
     }

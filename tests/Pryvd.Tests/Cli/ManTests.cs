@@ -8,9 +8,9 @@ namespace Pryvd.Tests.Cli;
 public sealed class ManTests
 {
     [Fact]
-    public async Task The_page_of_the_program_tells_of_every_command_and_option()
+    public async Task The_program_page_covers_every_command_and_option()
     {
-        var page = (await CliRun.Of(null, "man", "pryvd")).Out.ToString();
+        var page = (await CliRun.RunAsync(null, "man", "pryvd")).Out.ToString();
 
         foreach (var path in Tree.ShownPaths())
         {
@@ -22,16 +22,16 @@ public sealed class ManTests
     }
 
     [Fact]
-    public async Task The_page_of_the_settings_tells_of_every_key_flag_and_variable()
+    public async Task The_settings_page_covers_every_key_flag_and_variable()
     {
-        var page = (await CliRun.Of(null, "man", "pryvd.yaml")).Out.ToString();
+        var page = (await CliRun.RunAsync(null, "man", "pryvd.yaml")).Out.ToString();
 
         Assert.All(SettingKey.All, key => Assert.All(
             [$"\\fB{key.Key}:\\fR", Escaped(key.Flag), key.Variable], text => Assert.Contains(text, page, StringComparison.Ordinal)));
     }
 
     [Fact]
-    public void What_roff_would_take_for_its_own_is_escaped()
+    public void Roff_control_characters_are_escaped()
     {
         var page = new ManText("x", 1).Paragraph(".SH is 'no' request\n\\fB-o").ToString();
 
@@ -39,9 +39,9 @@ public sealed class ManTests
     }
 
     [Fact]
-    public async Task Another_page_is_refused()
+    public async Task An_unknown_page_is_rejected()
     {
-        var run = await CliRun.Of(null, "man", "ls");
+        var run = await CliRun.RunAsync(null, "man", "ls");
 
         Assert.Equal(ExitCode.WrongUsage, run.ExitCode);
         Assert.Contains("pryvd or pryvd.yaml", run.Error.ToString(), StringComparison.Ordinal);

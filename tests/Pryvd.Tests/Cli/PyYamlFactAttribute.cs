@@ -41,9 +41,9 @@ internal sealed class PyYamlFactAttribute : FactAttribute
         }
     }
 
-    private static Process Start(string program)
+    private static Process Start(string script)
     {
-        var start = new ProcessStartInfo("/usr/bin/python3", ["-c", program]) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo("/usr/bin/python3", ["-c", script]) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true };
         start.Environment["PYTHONUTF8"] = "1";
         return Process.Start(start)!;
     }

@@ -28,7 +28,7 @@ internal sealed class Screen : TextWriter
     }
 
     /// <summary>Waits until the output contains the text.</summary>
-    public async Task Shows(string text)
+    public async Task WaitForAsync(string text)
     {
         using var deadline = new CancellationTokenSource(_deadline);
         while (!ToString().Contains(text, StringComparison.Ordinal))

@@ -11,13 +11,13 @@ public sealed class SinceTests
     private static readonly DateTimeOffset Now = DateTimeOffset.UtcNow;
 
     [Fact]
-    public async Task Events_since_a_while_are_those_of_that_time()
+    public async Task Events_since_a_duration_are_those_within_it()
     {
         await using var daemon = await Daemon();
-        var run = await CliRun.Of(daemon, "event", "list", "--since", "10m");
+        var run = await CliRun.RunAsync(daemon, "event", "list", "--since", "10m");
         Assert.DoesNotContain("1:8:1", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Matches("1:9:1 .* root@n1", run.Out.ToString());
-        Assert.Equal("", daemon.Of<ListEventsRequest>()[0].Since);
+        Assert.Equal("", daemon.RequestsOf<ListEventsRequest>()[0].Since);
     }
 
     [Theory]
@@ -26,18 +26,18 @@ public sealed class SinceTests
     [InlineData("event watch --since 1:3:2", "1:3:2")]
     [InlineData("node watch --since 10m", "1:8:1")]
     [InlineData("var watch --since 10m", "1:8:1")]
-    public async Task A_watch_since_a_while_begins_after_the_last_event_before_that(string line, string position)
+    public async Task A_watch_since_a_duration_starts_after_the_last_older_event(string line, string position)
     {
         await using var daemon = await Daemon();
-        await CliRun.Of(daemon, [.. line.Split(' '), "--timeout", "1s"]);
-        var asked = daemon.Requests.Select(request => request switch
+        await CliRun.RunAsync(daemon, [.. line.Split(' '), "--timeout", "1s"]);
+        var positions = daemon.Requests.Select(request => request switch
         {
             WatchEventsRequest events => events.Since,
             WatchNodesRequest nodes => nodes.Since,
             WatchVarsRequest vars => vars.Since,
             _ => null,
         });
-        Assert.Equal(position, asked.OfType<string>().First());
+        Assert.Equal(position, positions.OfType<string>().First());
     }
 
     [Fact]
@@ -48,8 +48,8 @@ public sealed class SinceTests
         {
             Lines = { new[] { 30, 2 }.Select(age => new LogLine { TimeMs = Now.AddMinutes(-age).ToUnixTimeMilliseconds(), Stream = "stdout", Text = ByteString.CopyFromUtf8($"{age} minutes ago") }) },
         }));
-        Assert.Equal("2 minutes ago\n", (await CliRun.Of(daemon, "logs", "core/0", "--since", "1:9:1")).Out.ToString());
-        Assert.Equal("1:9:0", daemon.Of<ListEventsRequest>()[0].Since);
+        Assert.Equal("2 minutes ago\n", (await CliRun.RunAsync(daemon, "logs", "core/0", "--since", "1:9:1")).Out.ToString());
+        Assert.Equal("1:9:0", daemon.RequestsOf<ListEventsRequest>()[0].Since);
     }
 
     /// <summary>These are the formats that journalctl accepts.</summary>
@@ -68,11 +68,11 @@ public sealed class SinceTests
     [InlineData("1:120:0", null)]
     [InlineData("2026-13-01", null)]
     [InlineData("soon", null)]
-    public void Moments_are_written_as_for_the_journal(string text, string? moment)
+    public void Times_are_parsed_as_by_journalctl(string text, string? expected)
     {
-        var isMoment = MomentText.TryParse(text, DateTimeOffset.Parse("2026-12-22T12:00:00Z", CultureInfo.InvariantCulture), TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin"), out var found);
+        var isValid = TimestampText.TryParse(text, DateTimeOffset.Parse("2026-12-22T12:00:00Z", CultureInfo.InvariantCulture), TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin"), out var found);
 
-        Assert.Equal(moment, isMoment ? found.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) : null);
+        Assert.Equal(expected, isValid ? found.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) : null);
     }
 
     private static async Task<FakeDaemon> Daemon()

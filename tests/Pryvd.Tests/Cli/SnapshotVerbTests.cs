@@ -14,10 +14,10 @@ public sealed class SnapshotVerbTests : IDisposable
     private readonly TemporaryFolder _folder = new();
 
     [Fact]
-    public async Task A_snapshot_is_saved_whole_and_readable_by_its_owner_alone()
+    public async Task A_snapshot_is_saved_completely_and_readable_only_by_its_owner()
     {
         await using var daemon = await Sending((0, 3, "abc"), (3, 5, "de"));
-        var run = await CliRun.Of(daemon, "snapshot", "save", File_);
+        var run = await CliRun.RunAsync(daemon, "snapshot", "save", File_);
         Assert.Equal((ExitCode.Done, "abcde"), (run.ExitCode, await File.ReadAllTextAsync(File_)));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(File_));
         Assert.Equal([File_], Directory.GetFiles(_folder.Path));
@@ -26,12 +26,12 @@ public sealed class SnapshotVerbTests : IDisposable
     [Theory]
     [InlineData(0, 9, "is truncated")]
     [InlineData(1, 3, "has a gap")]
-    public async Task A_snapshot_that_is_cut_off_or_has_a_gap_leaves_no_file(long offset, long total, string said)
+    public async Task A_snapshot_that_is_truncated_or_has_a_gap_leaves_no_file(long offset, long total, string expected)
     {
         await using var daemon = await Sending((offset, total, "abc"));
-        var run = await CliRun.Of(daemon, "snapshot", "save", File_);
+        var run = await CliRun.RunAsync(daemon, "snapshot", "save", File_);
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains(said, run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(expected, run.Error.ToString(), StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(_folder.Path));
     }
 
@@ -40,38 +40,38 @@ public sealed class SnapshotVerbTests : IDisposable
     {
         await File.WriteAllTextAsync(File_, "old");
         await using var daemon = await Sending((0, 3, "new"));
-        Assert.Equal(ExitCode.Conflict, (await CliRun.Of(daemon, "snapshot", "save", File_)).ExitCode);
+        Assert.Equal(ExitCode.Conflict, (await CliRun.RunAsync(daemon, "snapshot", "save", File_)).ExitCode);
         Assert.Equal("old", await File.ReadAllTextAsync(File_));
         Assert.Empty(daemon.Requests);
-        Assert.Equal(ExitCode.Done, (await CliRun.Of(daemon, "snapshot", "save", File_, "--yes")).ExitCode);
+        Assert.Equal(ExitCode.Done, (await CliRun.RunAsync(daemon, "snapshot", "save", File_, "--yes")).ExitCode);
         Assert.Equal("new", await File.ReadAllTextAsync(File_));
     }
 
     [Fact]
-    public async Task A_daemon_that_falls_silent_does_not_hold_it_for_ever()
+    public async Task A_save_times_out_when_the_daemon_stops_sending()
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.OnStream<SaveSnapshotRequest>((_, _, stop) => Task.Delay(Timeout.Infinite, stop));
-        var run = await CliRun.Of(daemon, "snapshot", "save", File_, "--timeout", "200ms");
+        var run = await CliRun.RunAsync(daemon, "snapshot", "save", File_, "--timeout", "200ms");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains("stopped sending", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Inspect_says_what_is_in_it()
+    public async Task Inspect_describes_the_snapshot()
     {
         await File.WriteAllTextAsync(File_, "x");
-        var run = await CliRun.Of(null, "snapshot", "inspect", File_);
+        var run = await CliRun.RunAsync(null, "snapshot", "inspect", File_);
         Assert.Contains("40 (term 3, epoch 2)", run.Out.ToString(), StringComparison.Ordinal);
-        Assert.Equal(ExitCode.Failed, (await CliRun.Of(null, "snapshot", "inspect", _folder.In("none"))).ExitCode);
+        Assert.Equal(ExitCode.Failed, (await CliRun.RunAsync(null, "snapshot", "inspect", _folder.In("none"))).ExitCode);
     }
 
     [Fact]
-    public async Task Restore_takes_the_key_from_a_file_and_names_who_must_join_again()
+    public async Task Restore_reads_the_key_from_a_file_and_names_the_nodes_that_must_rejoin()
     {
         await File.WriteAllTextAsync(_folder.In("key"), "the-key\n");
         var run = new CliRun(null);
-        var exit = await run.Go(["snapshot", "restore", File_, "--data-dir", _folder.In("data"), "--recovery-key", _folder.In("key"), "--name", "n1", "--yes"]);
+        var exit = await run.ExecuteAsync(["snapshot", "restore", File_, "--data-dir", _folder.In("data"), "--recovery-key", _folder.In("key"), "--name", "n1", "--yes"]);
         Assert.Equal((ExitCode.Done, ""), (exit, run.Error.ToString()));
         Assert.Equal(new RestoreRequest(File_, _folder.In("data"), null, "the-key", "n1", null), Assert.Single(run.Snapshots.Restored));
         Assert.Contains("n2, n3", run.Out.ToString(), StringComparison.Ordinal);

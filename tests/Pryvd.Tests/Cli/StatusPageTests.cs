@@ -35,7 +35,7 @@ public sealed class StatusPageTests
     }
 
     [Fact]
-    public async Task What_does_not_serve_comes_first_and_is_said_once()
+    public async Task Outages_come_first_and_are_shown_once()
     {
         var status = Healthy();
         status.Outages.Add("n3 is dead; core/1 cannot run before it is back.");
@@ -55,7 +55,7 @@ public sealed class StatusPageTests
     }
 
     [Fact]
-    public async Task A_lost_quorum_comes_first_and_names_the_way_out()
+    public async Task A_lost_quorum_comes_first_and_names_the_recovery_command()
     {
         var status = Healthy();
         status.Quorum = false;
@@ -71,7 +71,7 @@ public sealed class StatusPageTests
 
     /// <summary>M14: a recovery in this situation would abandon voters that have all data.</summary>
     [Fact]
-    public async Task Where_a_full_disk_is_the_reason_nobody_is_sent_to_recover()
+    public async Task Recovery_is_not_suggested_when_a_full_disk_is_the_cause()
     {
         var status = Healthy();
         (status.Quorum, status.Leader, status.WaitsFor) = (false, "", "The disk of n2 is full.");
@@ -82,7 +82,7 @@ public sealed class StatusPageTests
     }
 
     [Fact]
-    public async Task A_node_that_was_taken_out_reads_that_first_and_is_not_sent_to_recover()
+    public async Task A_removed_node_shows_that_first_and_does_not_suggest_recovery()
     {
         var status = Healthy();
         (status.Quorum, status.Leader, status.Denial) = (false, "", "Node n1 was removed from the cluster. To come back, leave with 'pryvd leave --force' there.");
@@ -111,7 +111,7 @@ public sealed class StatusPageTests
         status.Quorum = false;
         daemon.On<StatusRequest>(_ => status);
         var run = new CliRun(daemon) { OutIsTerminal = true, Environment = { ["NO_COLOR"] = noColor } };
-        await run.Go(["status"]);
+        await run.ExecuteAsync(["status"]);
         Assert.Equal(coloured, run.Out.ToString().Contains('\u001b', StringComparison.Ordinal));
     }
 
@@ -121,7 +121,7 @@ public sealed class StatusPageTests
         await using var daemon = await FakeDaemon.Started();
         var wide = new string('x', 200);
         daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { new Var { Key = "k", Scope = "cluster", Json = $"\"{wide}\"" } } });
-        var run = await CliRun.Of(daemon, "var", "list");
+        var run = await CliRun.RunAsync(daemon, "var", "list");
         Assert.Contains(wide, run.Out.ToString(), StringComparison.Ordinal);
         Assert.Equal(2, run.Out.ToString().TrimEnd().Split('\n').Length);
     }
@@ -148,7 +148,7 @@ public sealed class StatusPageTests
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<StatusRequest>(_ => status);
-        var run = await CliRun.Of(daemon, "status");
+        var run = await CliRun.RunAsync(daemon, "status");
         Assert.Equal((ExitCode.Done, ""), (run.ExitCode, run.Error.ToString()));
         return run.Out.ToString();
     }

@@ -50,11 +50,11 @@ public sealed class SynonymTests
     [InlineData("exec -u root --timeout 3s wiki sh -c ls", "exec -u root --timeout 3s wiki -- sh -c ls")]
     [InlineData("shell wiki", "exec wiki")]
     [InlineData("", "")]
-    public void A_usual_word_is_taken_for_ours(string typed, string meant) =>
-        Assert.Equal(Words(meant), Synonyms.Translate(Words(typed)));
+    public void A_familiar_command_is_translated_to_ours(string typed, string meant) =>
+        Assert.Equal(Arguments(meant), Synonyms.Translate(Arguments(typed)));
 
     [Fact]
-    public void No_command_of_ours_is_taken_for_another()
+    public void Our_own_commands_are_not_translated()
     {
         foreach (var path in Tree.Paths())
         {
@@ -64,7 +64,7 @@ public sealed class SynonymTests
     }
 
     [Fact]
-    public void Every_synonym_stands_for_a_command_that_there_is_and_help_names_none()
+    public void Every_synonym_maps_to_an_existing_command_and_help_lists_no_synonyms()
     {
         var paths = Tree.Paths().ToHashSet(StringComparer.Ordinal);
         var nouns = Tree.Root().Subcommands.Select(command => command.Name).ToHashSet(StringComparer.Ordinal);
@@ -72,5 +72,5 @@ public sealed class SynonymTests
         Assert.DoesNotContain("uncordon", string.Concat(Tree.Root().Subcommands.Select(command => $"{command.Name} {command.Description} ")), StringComparison.Ordinal);
     }
 
-    private static string[] Words(string line) => line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+    private static string[] Arguments(string line) => line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 }

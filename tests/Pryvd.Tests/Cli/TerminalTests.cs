@@ -18,22 +18,22 @@ public sealed class TerminalTests
         await using var daemon = await WithValueAsync();
         var run = new CliRun(daemon) { OutIsTerminal = true, Environment = { ["NO_COLOR"] = "1" } };
 
-        Assert.Equal(0, await run.Go(command.Split(' ')));
+        Assert.Equal(0, await run.ExecuteAsync(command.Split(' ')));
 
         Assert.Contains("two", run.Out.ToString());
         Assert.DoesNotContain(run.Out.ToString(), c => char.IsControl(c) && c is not ('\n' or '\t'));
     }
 
     [Fact]
-    public async Task A_program_gets_the_value_as_it_is_and_a_person_sees_what_it_holds()
+    public async Task A_pipe_gets_the_raw_value_and_a_terminal_gets_it_escaped()
     {
         await using var daemon = await WithValueAsync();
 
-        Assert.Equal("one\u001b]0;title\u0007\u001b[2J\r\u009b31m\ntwo\tthree\n", (await CliRun.Of(daemon, "var", "get", "a")).Out.ToString());
+        Assert.Equal("one\u001b]0;title\u0007\u001b[2J\r\u009b31m\ntwo\tthree\n", (await CliRun.RunAsync(daemon, "var", "get", "a")).Out.ToString());
 
-        var person = new CliRun(daemon) { OutIsTerminal = true };
-        await person.Go(["var", "get", "a"]);
-        Assert.Equal("one\\u001b]0;title\\u0007\\u001b[2J\\r\\u009b31m\ntwo\tthree\n", person.Out.ToString());
+        var interactive = new CliRun(daemon) { OutIsTerminal = true };
+        await interactive.ExecuteAsync(["var", "get", "a"]);
+        Assert.Equal("one\\u001b]0;title\\u0007\\u001b[2J\\r\\u009b31m\ntwo\tthree\n", interactive.Out.ToString());
     }
 
     private static async Task<FakeDaemon> WithValueAsync()

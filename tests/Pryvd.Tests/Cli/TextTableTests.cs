@@ -26,7 +26,7 @@ public sealed class TextTableTests
             },
         });
         var run = new CliRun(daemon) { OutIsTerminal = true, Width = 80, Environment = { ["NO_COLOR"] = "1" } };
-        await run.Go(["component", "show", "registry"]);
+        await run.ExecuteAsync(["component", "show", "registry"]);
 
         Assert.Equal(
             """
@@ -89,16 +89,16 @@ public sealed class TextTableTests
     }
 
     [Fact]
-    public async Task Long_values_are_cut_on_a_screen_and_whole_in_pipes_and_documents()
+    public async Task Long_values_are_truncated_on_a_terminal_and_complete_in_pipes_and_json()
     {
         await using var daemon = await FakeDaemon.Started();
         var value = new string('v', 5_000);
         daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { new Var { Scope = "cluster", Key = "a", Json = $"\"{value}\"" } } });
         var screen = new CliRun(daemon) { OutIsTerminal = true };
-        await screen.Go(["var", "list"]);
+        await screen.ExecuteAsync(["var", "list"]);
         Assert.Contains("… (5,000 characters)", screen.Out.ToString(), StringComparison.Ordinal);
-        Assert.Contains(value, (await CliRun.Of(daemon, "var", "list")).Out.ToString(), StringComparison.Ordinal);
-        Assert.Contains(value, (await CliRun.Of(daemon, "var", "list", "-o", "json")).Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains(value, (await CliRun.RunAsync(daemon, "var", "list")).Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains(value, (await CliRun.RunAsync(daemon, "var", "list", "-o", "json")).Out.ToString(), StringComparison.Ordinal);
     }
 
     private static string Cell(Random random) =>

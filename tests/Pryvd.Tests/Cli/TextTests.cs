@@ -29,14 +29,14 @@ public sealed class TextTests
     [InlineData("99999d")]
     [InlineData("1e400s")]
     [InlineData("9999999999999999999999999999999999999999d")]
-    public void What_is_no_duration_is_refused(string text) => Assert.False(DurationText.TryParse(text, out _));
+    public void An_invalid_duration_is_rejected(string text) => Assert.False(DurationText.TryParse(text, out _));
 
     [Theory]
     [InlineData("plain é 日本", "plain é 日本")]
     [InlineData("a\nb\tc", "a\\nb\\tc")]
     [InlineData("\u001b[31m", "\\u001b[31m")]
     [InlineData("a\u202eb", "a\\u202eb")]
-    public void Nothing_hides_in_what_is_shown(string text, string shown) => Assert.Equal(shown, Visible.Of(text));
+    public void Invisible_characters_are_escaped(string text, string shown) => Assert.Equal(shown, Visible.Sanitize(text));
 
     [Theory]
     [InlineData("a\tb", "a\tb")]
@@ -44,7 +44,7 @@ public sealed class TextTests
     [InlineData("\u001b[2J\r", "\\u001b[2J\\r")]
     [InlineData("\u001b[1;31merror\u001b[0m: no", "error: no")]
     [InlineData("a\u202eb", "a\\u202eb")]
-    public void Only_what_harms_a_terminal_is_shown_in_output_of_programs(string text, string shown) => Assert.Equal(shown, Visible.Line(text));
+    public void Only_characters_that_harm_a_terminal_are_escaped_in_program_output(string text, string shown) => Assert.Equal(shown, Visible.Line(text));
 
     [Theory]
     [InlineData(0, null)]

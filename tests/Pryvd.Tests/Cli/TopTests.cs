@@ -6,14 +6,14 @@ namespace Pryvd.Tests.Cli;
 /// <summary>V5: 'top' shows the cluster on one screen, with alerts first.</summary>
 public sealed class TopTests
 {
-    private static readonly StatusReply Lost = new() { State = "running", Cluster = "prod", Node = "n1", Info = new ReadInfo { Stale = true, AgeMs = 12_000 } };
+    private static readonly StatusReply WithoutQuorum = new() { State = "running", Cluster = "prod", Node = "n1", Info = new ReadInfo { Stale = true, AgeMs = 12_000 } };
 
     [Fact]
     public async Task A_pipe_gets_the_page_once()
     {
         await using var daemon = await Started(StatusPageTests.Healthy());
 
-        var run = await CliRun.Of(daemon, "top");
+        var run = await CliRun.RunAsync(daemon, "top");
 
         Assert.Equal(
             """
@@ -37,18 +37,18 @@ public sealed class TopTests
     }
 
     [Fact]
-    public async Task A_terminal_is_painted_until_Ctrl_C_and_then_as_it_was()
+    public async Task A_terminal_is_redrawn_until_Ctrl_C_and_then_restored()
     {
-        await using var daemon = await Started(Lost);
+        await using var daemon = await Started(WithoutQuorum);
         using var stop = new CancellationTokenSource();
         var run = new CliRun(daemon) { OutIsTerminal = true };
 
-        var running = run.Go(["top"], stop.Token);
-        await run.Out.Shows("This is what n1 knew 12 s ago.");
+        var running = run.ExecuteAsync(["top"], stop.Token);
+        await run.Out.WaitForAsync("This is what n1 knew 12 s ago.");
         daemon.On<StatusRequest>(_ => StatusPageTests.Healthy());
-        await run.Out.Shows("n2 leads");
+        await run.Out.WaitForAsync("n2 leads");
         await daemon.Crash();
-        await run.Out.Shows("The daemon is not responding");
+        await run.Out.WaitForAsync("The daemon is not responding");
         await stop.CancelAsync();
 
         Assert.Equal(ExitCode.Interrupted, await running);
@@ -56,35 +56,35 @@ public sealed class TopTests
     }
 
     [Fact]
-    public async Task R5_an_update_that_needs_a_person_needs_a_look()
+    public async Task R5_an_update_that_needs_an_operator_is_an_alert()
     {
         await using var daemon = await Started(StatusPageTests.Healthy());
-        daemon.On<ListComponentsRequest>(_ => new ListComponentsReply { Components = { HealthyWaitTests.Standing("halted", "web/0 is failed", HealthyWaitTests.Web(HealthyWaitTests.One("web/0", "healthy"))) } });
+        daemon.On<ListComponentsRequest>(_ => new ListComponentsReply { Components = { HealthyWaitTests.WithUpdate("halted", "web/0 is failed", HealthyWaitTests.Web(HealthyWaitTests.NewInstance("web/0", "healthy"))) } });
 
-        var run = await CliRun.Of(daemon, "top");
+        var run = await CliRun.RunAsync(daemon, "top");
 
         Assert.Matches("\nweb +halted +web/0 is failed\n", run.Out.ToString());
         Assert.Matches("\nweb +running, halted +1/1 ", run.Out.ToString());
     }
 
     [Fact]
-    public async Task A_timeout_ends_it()
+    public async Task Top_exits_at_the_timeout()
     {
         await using var daemon = await Started(StatusPageTests.Healthy());
         var run = new CliRun(daemon) { OutIsTerminal = true };
 
-        Assert.Equal(ExitCode.Done, await run.Go(["top", "--timeout", "500ms"]).WaitAsync(TimeSpan.FromSeconds(30)));
+        Assert.Equal(ExitCode.Done, await run.ExecuteAsync(["top", "--timeout", "500ms"]).WaitAsync(TimeSpan.FromSeconds(30)));
         Assert.EndsWith("\u001b[?1049l", run.Out.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Lines_that_a_terminal_has_no_room_for_are_counted()
+    public async Task Lines_that_do_not_fit_on_the_terminal_are_counted()
     {
         await using var daemon = await Started(StatusPageTests.Healthy());
         daemon.On<ListNodesRequest>(_ => new ListNodesReply { Nodes = { Enumerable.Range(1, 100).Select(n => new Node { Name = $"n{n}", State = "ready", Datacenter = "a" }) } });
         var run = new CliRun(daemon) { OutIsTerminal = true };
 
-        await run.Go(["top", "--timeout", "1s"]).WaitAsync(TimeSpan.FromSeconds(30));
+        await run.ExecuteAsync(["top", "--timeout", "1s"]).WaitAsync(TimeSpan.FromSeconds(30));
 
         Assert.Matches(@"\(\d+ more lines; enlarge the window to see them\)", run.Out.ToString());
         Assert.DoesNotContain("n99", run.Out.ToString(), StringComparison.Ordinal);

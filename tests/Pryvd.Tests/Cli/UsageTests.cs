@@ -92,48 +92,48 @@ public sealed class UsageTests
     [InlineData("check-config", "'pryvd check-config' needs ")]
     [InlineData("completion ksh", "it takes bash, zsh or fish")]
     [InlineData("version x", "has no argument 'x'")]
-    public async Task Wrong_usage_is_told_and_asks_the_daemon_for_nothing(string line, string said)
+    public async Task A_usage_error_is_reported_without_contacting_the_daemon(string line, string expected)
     {
         await using var daemon = await FakeDaemon.Started();
-        var run = await CliRun.Of(daemon, line.Split(' '));
-        Assert.Contains(said, run.Error.ToString(), StringComparison.Ordinal);
+        var run = await CliRun.RunAsync(daemon, line.Split(' '));
+        Assert.Contains(expected, run.Error.ToString(), StringComparison.Ordinal);
         Assert.Contains("hint: ", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Equal((ExitCode.WrongUsage, ""), (run.ExitCode, run.Out.ToString()));
         Assert.Empty(daemon.Requests);
     }
 
     [Fact]
-    public async Task A_recovery_without_a_yes_asks_what_would_be_lost_and_no_more()
+    public async Task An_unconfirmed_recovery_only_queries_what_would_be_lost()
     {
         await using var daemon = await FakeDaemon.Started();
-        var run = await CliRun.Of(daemon, "raft", "recover");
+        var run = await CliRun.RunAsync(daemon, "raft", "recover");
         Assert.Equal(ExitCode.WrongUsage, run.ExitCode);
-        Assert.False(Assert.Single(daemon.Of<Pryv.V1.RecoverRequest>()).Confirm);
+        Assert.False(Assert.Single(daemon.RequestsOf<Pryv.V1.RecoverRequest>()).Confirm);
     }
 
     [Theory]
     [InlineData("PRYVD_TIMEOUT", "soon")]
     [InlineData("PRYVD_OUTPUT", "xml")]
-    public async Task A_wrong_variable_is_wrong_usage(string name, string value)
+    public async Task An_invalid_environment_variable_is_a_usage_error(string name, string value)
     {
         await using var daemon = await FakeDaemon.Started();
         var run = new CliRun(daemon) { Environment = { [name] = value } };
-        Assert.Equal(ExitCode.WrongUsage, await run.Go(["var", "list"]));
+        Assert.Equal(ExitCode.WrongUsage, await run.ExecuteAsync(["var", "list"]));
         Assert.Contains($"{name} is '{value}'", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_token_on_the_command_line_is_refused_and_not_repeated()
     {
-        var run = await CliRun.Of(null, "join", "n1", "--token=pryvd1.secret");
+        var run = await CliRun.RunAsync(null, "join", "n1", "--token=pryvd1.secret");
         Assert.Equal(ExitCode.WrongUsage, run.ExitCode);
         Assert.DoesNotContain("secret", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Alone_it_prints_every_noun_and_the_exit_codes()
+    public async Task Without_arguments_the_CLI_prints_the_commands_and_the_exit_codes()
     {
-        var run = await CliRun.Of(null);
+        var run = await CliRun.RunAsync(null);
         Assert.Equal(ExitCode.Done, run.ExitCode);
         foreach (var word in new[] { "init", "join", "status", "var", "raft", "snapshot", "Exit codes:" })
         {
@@ -158,7 +158,7 @@ public sealed class UsageTests
     [Fact]
     public void Every_command_that_changes_something_takes_yes()
     {
-        string[] showing =
+        string[] readOnly =
         [
             "backup list", "check-config", "completion", "component diff", "component explain", "component export", "component history", "component list", "component plan", "component render",
             "component show", "context list", "data list", "dev", "event list", "event watch", "guard", "job list", "job show", "job watch", "logs", "node list", "node plan", "node show", "node watch", "notify list",
@@ -167,13 +167,13 @@ public sealed class UsageTests
         ];
         var root = Tree.Root();
 
-        Assert.Equal(showing, Tree.ShownPaths().Where(path => root.Parse($"{path} --yes").CommandResult.Command.Options.All(option => option.Name != "--yes")).Order(StringComparer.Ordinal));
+        Assert.Equal(readOnly, Tree.ShownPaths().Where(path => root.Parse($"{path} --yes").CommandResult.Command.Options.All(option => option.Name != "--yes")).Order(StringComparer.Ordinal));
     }
 
     [Fact]
     public async Task The_overview_names_every_command_once()
     {
-        var run = await CliRun.Of(null);
+        var run = await CliRun.RunAsync(null);
         var named = run.Out.ToString().Split('\n').Where(line => line.StartsWith("  ", StringComparison.Ordinal)).Select(line => line.Trim().Split(' ')[0]).ToList();
         Assert.All(Tree.Root().Subcommands.Where(command => !command.Hidden), command => Assert.Single(named, command.Name));
     }
@@ -183,7 +183,7 @@ public sealed class UsageTests
     {
         foreach (var path in Tree.Paths())
         {
-            var run = await CliRun.Of(null, [.. path.Split(' '), "--help"]);
+            var run = await CliRun.RunAsync(null, [.. path.Split(' '), "--help"]);
             Assert.Equal(ExitCode.Done, run.ExitCode);
             Assert.Contains($"Examples:{Environment.NewLine}  ", run.Out.ToString(), StringComparison.Ordinal);
         }

@@ -45,11 +45,11 @@ public sealed class VarFileTests
     [InlineData("- a", "line 1, column 1: the file must hold scopes")]
     [InlineData("cluster: {}\n---\ncluster: {}", "there is a second document")]
     [InlineData("? [a]\n: 1", "a scope or key must be a word.")]
-    public void What_is_wrong_is_told_with_line_and_column(string yaml, string said)
+    public void An_error_is_reported_with_line_and_column(string yaml, string expected)
     {
-        var refused = Assert.Throws<CliException>(() => VarFile.Read(yaml));
-        Assert.Equal(ExitCode.Failed, refused.ExitCode);
-        Assert.Contains(said, refused.Message, StringComparison.Ordinal);
+        var error = Assert.Throws<CliException>(() => VarFile.Read(yaml));
+        Assert.Equal(ExitCode.Failed, error.ExitCode);
+        Assert.Contains(expected, error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -91,7 +91,7 @@ public sealed class VarFileTests
     }
 
     [Fact]
-    public void What_is_exported_is_imported_as_the_same()
+    public void Export_and_import_round_trip()
     {
         for (var seed = 0; seed < 300; seed++)
         {
@@ -120,7 +120,7 @@ public sealed class VarFileTests
     }
 
     [Fact]
-    public void A_number_with_an_exponent_is_exported_as_every_reader_takes_it()
+    public void A_number_with_an_exponent_is_exported_in_a_form_that_every_parser_accepts()
     {
         var yaml = VarFile.Write([.. new[] { "1e3", "1E-5", "-2.5e+7" }.Select((json, i) => new Var { Scope = "cluster", Key = $"k{i}", Json = json })]);
 
@@ -129,7 +129,7 @@ public sealed class VarFileTests
 
     /// <summary>PyYAML reads and writes YAML 1.1, as Ansible and Ruby do.</summary>
     [PyYamlFact]
-    public async Task What_a_reader_of_YAML_1_1_makes_of_an_export_is_imported_as_the_same()
+    public async Task An_export_survives_a_round_trip_through_a_YAML_1_1_parser()
     {
         var vars = Enumerable.Range(0, 100).SelectMany(seed => Vars(new Random(seed), secrets: false).Select(var => new Var(var) { Key = $"s{seed:d3}{var.Key}" }))
             .OrderBy(var => var.Scope, StringComparer.Ordinal).ThenBy(var => var.Key, StringComparer.Ordinal).ToList();
@@ -163,9 +163,9 @@ public sealed class VarFileTests
 
     private static readonly string[] _numbers = ["0.1", "1.50", "-12", "12345678901234567890", "1.0e+2", "2.5e-7"];
 
-    private static readonly string[] _texts =
+    private static readonly string[] _trickyStrings =
         ["yes", "On", "n", "y", "01234", "0778", "0o17", "1e3", "12e45", "1:30", "+1", "=", "<<", "=x", ".5", "-", "_1", "1,000", "0b1", "NaN", "true", "null", "~", "", " ", "1", "0x1f", "1_000", ".inf", "- a", "a: b", "# c", "'", "\"", "\\", "line\nbreak\n", "\ttab", "é", "日本", "😀",
          "\u0000\u001b", "\u2028\u0085", "\ufeff", "!secret x", "*a", "&a", "%x", "@x", "`", "|", ">", "{a}", "[a]", "no", "2026-11-21", "a\r\nb", "---", "...", "?", "a #b"];
 
-    private static string Text(Random random) => random.Next(3) == 0 ? _texts[random.Next(_texts.Length)] + _texts[random.Next(_texts.Length)] : _texts[random.Next(_texts.Length)];
+    private static string Text(Random random) => random.Next(3) == 0 ? _trickyStrings[random.Next(_trickyStrings.Length)] + _trickyStrings[random.Next(_trickyStrings.Length)] : _trickyStrings[random.Next(_trickyStrings.Length)];
 }

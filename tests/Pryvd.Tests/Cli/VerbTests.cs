@@ -44,10 +44,10 @@ public sealed class VerbTests
     [InlineData("raft transfer n2", """{ "node": "n2" }""")]
     [InlineData("raft remove n3 --yes", """{ "member": "n3" }""")]
     [InlineData("raft recover --yes", """{ "confirm": true }""")]
-    public async Task A_verb_asks_for_what_it_was_told(string line, string request)
+    public async Task A_verb_sends_the_request_that_its_arguments_describe(string line, string request)
     {
         await using var daemon = await FakeDaemon.Started();
-        var run = await CliRun.Of(daemon, line.Split(' '));
+        var run = await CliRun.RunAsync(daemon, line.Split(' '));
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.Equal(request, JsonFormatter.Default.Format(daemon.Requests.Last()));
     }
@@ -57,8 +57,8 @@ public sealed class VerbTests
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<ListVarsRequest>(request => new ListVarsReply { Vars = { new Var { Key = request.Prefix == "old" ? "old" : $"{request.Prefix}er" } } });
-        Assert.Equal(ExitCode.Done, (await CliRun.Of(daemon, "var", "generate", "old", "new", "second")).ExitCode);
-        var vars = Assert.Single(daemon.Of<SetVarsRequest>()).Vars;
+        Assert.Equal(ExitCode.Done, (await CliRun.RunAsync(daemon, "var", "generate", "old", "new", "second")).ExitCode);
+        var vars = Assert.Single(daemon.RequestsOf<SetVarsRequest>()).Vars;
         Assert.Equal(["new", "second"], vars.Select(var => var.Key));
         Assert.All(vars, var => Assert.True(var is { Secret: true, HasIfVersion: true, IfVersion: 0 }));
         Assert.All(vars, var => Assert.Equal(32, Base64Url.DecodeFromChars(var.Json.Trim('"')).Length));
@@ -66,12 +66,12 @@ public sealed class VerbTests
     }
 
     [Fact]
-    public async Task A_generated_certificate_lets_programs_that_all_have_it_trust_each_other_alone()
+    public async Task Programs_that_share_a_generated_certificate_trust_only_each_other()
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<ListVarsRequest>(_ => new ListVarsReply());
-        Assert.Equal(ExitCode.Done, (await CliRun.Of(daemon, "var", "generate", "platform.pem", "other.pem", "--certificate", "platform")).ExitCode);
-        var vars = Assert.Single(daemon.Of<SetVarsRequest>()).Vars;
+        Assert.Equal(ExitCode.Done, (await CliRun.RunAsync(daemon, "var", "generate", "platform.pem", "other.pem", "--certificate", "platform")).ExitCode);
+        var vars = Assert.Single(daemon.RequestsOf<SetVarsRequest>()).Vars;
         Assert.All(vars, var => Assert.True(var is { Secret: true, IfVersion: 0 }));
         using var shared = ReadPem(vars[0]);
         using var other = ReadPem(vars[1]);
@@ -80,7 +80,7 @@ public sealed class VerbTests
         Assert.False(shared.MatchesHostname("other"));
         Assert.Equal([true, false], new[] { shared, other }.Select(shown => Trusts(shared, shown)));
 
-        Assert.Equal(ExitCode.WrongUsage, (await CliRun.Of(daemon, "var", "generate", "platform.pem", "--certificate", "no name")).ExitCode);
+        Assert.Equal(ExitCode.WrongUsage, (await CliRun.RunAsync(daemon, "var", "generate", "platform.pem", "--certificate", "no name")).ExitCode);
 
         static X509Certificate2 ReadPem(VarAssignment var) => JsonSerializer.Deserialize<string>(var.Json) is { } pem ? X509Certificate2.CreateFromPem(pem, pem) : throw new InvalidDataException(var.Key);
 
@@ -97,9 +97,9 @@ public sealed class VerbTests
         using var folder = new TemporaryFolder();
         await File.WriteAllTextAsync(folder.In("cert.pem"), "one\ntwo\n");
         await using var daemon = await FakeDaemon.Started();
-        var run = new CliRun(daemon).Typing("{\"a\": 1}\n");
-        Assert.Equal(ExitCode.Done, await run.Go(["var", "set", $"cert=@{folder.In("cert.pem")}", "map=-"]));
-        Assert.Equal(["\"one\\ntwo\"", "{\"a\":1}"], daemon.Of<SetVarsRequest>()[0].Vars.Select(var => var.Json));
+        var run = new CliRun(daemon).WithInput("{\"a\": 1}\n");
+        Assert.Equal(ExitCode.Done, await run.ExecuteAsync(["var", "set", $"cert=@{folder.In("cert.pem")}", "map=-"]));
+        Assert.Equal(["\"one\\ntwo\"", "{\"a\":1}"], daemon.RequestsOf<SetVarsRequest>()[0].Vars.Select(var => var.Json));
     }
 
     [Theory]
@@ -107,15 +107,15 @@ public sealed class VerbTests
     [InlineData(".", "is a directory; name a file")]
     [InlineData("large", "is larger than the limit")]
     [InlineData("binary", "is not UTF-8 text")]
-    public async Task A_file_that_cannot_be_a_value_is_refused_before_the_daemon_is_asked(string name, string said)
+    public async Task A_file_that_cannot_be_a_value_is_refused_before_the_daemon_is_asked(string name, string expected)
     {
         using var folder = new TemporaryFolder();
         await File.WriteAllBytesAsync(folder.In("large"), new byte[10_000_000]);
         await File.WriteAllBytesAsync(folder.In("binary"), [0xc3, 0x28]);
         await using var daemon = await FakeDaemon.Started();
-        var run = await CliRun.Of(daemon, "var", "set", $"a=@{folder.In(name)}");
+        var run = await CliRun.RunAsync(daemon, "var", "set", $"a=@{folder.In(name)}");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains(said, run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(expected, run.Error.ToString(), StringComparison.Ordinal);
         Assert.Empty(daemon.Requests);
     }
 
@@ -125,10 +125,10 @@ public sealed class VerbTests
         using var folder = new TemporaryFolder();
         await File.WriteAllTextAsync(folder.In("motd"), "Grüße\r\n", System.Text.Encoding.Unicode);
         await using var daemon = await FakeDaemon.Started();
-        var run = await CliRun.Of(daemon, "var", "set", $"motd=@{folder.In("motd")}");
+        var run = await CliRun.RunAsync(daemon, "var", "set", $"motd=@{folder.In("motd")}");
 
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
-        Assert.Equal("Grüße", System.Text.Json.JsonSerializer.Deserialize<string>(Assert.Single(daemon.Of<SetVarsRequest>()).Vars[0].Json));
+        Assert.Equal("Grüße", System.Text.Json.JsonSerializer.Deserialize<string>(Assert.Single(daemon.RequestsOf<SetVarsRequest>()).Vars[0].Json));
     }
 
     [Theory]
@@ -147,22 +147,22 @@ public sealed class VerbTests
             await write(new Progress { Step = "copy", Percent = 90 });
             await write(new Progress { Step = "voter", Message = "done", Percent = 100, Done = true });
         });
-        var run = new CliRun(daemon).Typing("tok\n");
+        var run = new CliRun(daemon).WithInput("tok\n");
         run.Environment["PRYVD_TOKEN"] = source == "variable" ? "tok" : "";
         string[] from = source switch { "file" => ["--token-file", folder.In("token")], "stdin" => ["--token-file", "-"], _ => [] };
-        Assert.Equal(ExitCode.Done, await run.Go(["join", "n1", "n2:7411", .. from, "--group", "eu", "--var", "rack=1"]));
-        var request = Assert.Single(daemon.Of<JoinRequest>());
+        Assert.Equal(ExitCode.Done, await run.ExecuteAsync(["join", "n1", "n2:7411", .. from, "--group", "eu", "--var", "rack=1"]));
+        var request = Assert.Single(daemon.RequestsOf<JoinRequest>());
         Assert.Equal(("n1,n2:7411", "tok", "eu", "1"), (string.Join(',', request.Peers), request.Token, request.Group, request.Vars["rack"]));
         Assert.Equal("admit: the cluster knows this node\ncopy\nvoter: done\n", run.Out.ToString());
     }
 
     [Fact]
-    public async Task A_join_that_is_cut_off_is_a_failure()
+    public async Task An_interrupted_join_is_a_failure()
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.OnStream<JoinRequest>((_, write, _) => write(new Progress { Step = "admit" }));
         var run = new CliRun(daemon) { Environment = { ["PRYVD_TOKEN"] = "tok" } };
-        Assert.Equal(ExitCode.Failed, await run.Go(["join", "n1"]));
+        Assert.Equal(ExitCode.Failed, await run.ExecuteAsync(["join", "n1"]));
         Assert.Contains("run the same command again", run.Error.ToString(), StringComparison.Ordinal);
     }
 
@@ -172,22 +172,22 @@ public sealed class VerbTests
     [InlineData("\n", 1, 0)]
     [InlineData("no\n", 1, 0)]
     [InlineData("", 1, 0)]
-    public async Task On_a_terminal_it_asks_before_it_removes(string typed, int exit, int removals)
+    public async Task On_a_terminal_a_removal_needs_confirmation(string typed, int exit, int removals)
     {
         await using var daemon = await FakeDaemon.Started();
-        var run = new CliRun(daemon) { CanAsk = true }.Typing(typed);
-        Assert.Equal(exit, await run.Go(["raft", "remove", "n3"]));
-        Assert.Equal(removals, daemon.Of<RemoveMemberRequest>().Count);
+        var run = new CliRun(daemon) { CanPrompt = true }.WithInput(typed);
+        Assert.Equal(exit, await run.ExecuteAsync(["raft", "remove", "n3"]));
+        Assert.Equal(removals, daemon.RequestsOf<RemoveMemberRequest>().Count);
         Assert.Contains("Continue? [y/N]", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Leave_says_what_it_was_told_and_shows_the_steps()
+    public async Task Leave_sends_its_flags_and_shows_the_steps()
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.OnStream<LeaveRequest>((_, write, _) => write(new Progress { Step = "left", Done = true }));
-        var run = await CliRun.Of(daemon, "leave", "--force", "--purge", "--yes", "-o", "json");
-        Assert.Equal((true, true), (daemon.Of<LeaveRequest>()[0].Force, daemon.Of<LeaveRequest>()[0].Purge));
+        var run = await CliRun.RunAsync(daemon, "leave", "--force", "--purge", "--yes", "-o", "json");
+        Assert.Equal((true, true), (daemon.RequestsOf<LeaveRequest>()[0].Force, daemon.RequestsOf<LeaveRequest>()[0].Purge));
         Assert.Equal("{\"step\":\"left\",\"message\":\"\",\"percent\":0,\"done\":true}\n", run.Out.ToString());
     }
 
@@ -195,24 +195,24 @@ public sealed class VerbTests
     [InlineData("leave")]
     [InlineData("leave --purge")]
     [InlineData("node decommission id-n1")]
-    public async Task A_node_that_goes_names_the_homes_that_it_strands_before_it_asks(string line)
+    public async Task Removing_a_node_lists_the_homes_that_would_be_lost_before_the_prompt(string line)
     {
         await using var daemon = await WithHomes();
-        var run = new CliRun(daemon) { CanAsk = true }.Typing("n\n");
-        Assert.Equal(1, await run.Go(line.Split(' ')));
+        var run = new CliRun(daemon) { CanPrompt = true }.WithInput("n\n");
+        Assert.Equal(1, await run.ExecuteAsync(line.Split(' ')));
         Assert.Contains("core/0 (last saved: never) loses its data", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Contains("'pryvd backup create core/0' saves it", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Equal(line == "leave --purge", run.Error.ToString().Contains("deleted; the data of instances is not", StringComparison.Ordinal));
-        Assert.Empty(daemon.Of<LeaveRequest>());
-        Assert.Empty(daemon.Of<DecommissionNodeRequest>());
+        Assert.Empty(daemon.RequestsOf<LeaveRequest>());
+        Assert.Empty(daemon.RequestsOf<DecommissionNodeRequest>());
     }
 
     [Fact]
-    public async Task A_decommission_that_does_not_ask_names_the_homes_too()
+    public async Task A_decommission_without_a_prompt_lists_the_homes_too()
     {
         await using var daemon = await WithHomes();
         daemon.On<DecommissionNodeRequest>(_ => new WriteReply());
-        var run = await CliRun.Of(daemon, "node", "decommission", "n1", "--yes");
+        var run = await CliRun.RunAsync(daemon, "node", "decommission", "n1", "--yes");
         Assert.StartsWith("n1 is decommissioned. core/0 has no data now, and there is no backup: 'pryvd component explain core/0'", run.Out.ToString(), StringComparison.Ordinal);
     }
 
@@ -227,7 +227,7 @@ public sealed class VerbTests
             {
                 new Component { Name = "core", Instances = { new Instance { Id = "core/0", Node = "n1", Home = "wait" }, new Instance { Id = "core/1", Node = "n2", Home = "wait" } } },
                 new Component { Name = "proxy", Instances = { new Instance { Id = "proxy/0", Node = "n1", Home = "anywhere" } } },
-                new Component { Name = "agent", SpecJson = SpecJson.Write(MakeRunning.Spec("agent") with { OnEachNode = true }), Instances = { new Instance { Id = "agent/0", Node = "n1", Home = "wait" } } },
+                new Component { Name = "agent", SpecJson = SpecJson.Write(ComponentCommandBuilder.Spec("agent") with { OnEachNode = true }), Instances = { new Instance { Id = "agent/0", Node = "n1", Home = "wait" } } },
             },
         });
     }
@@ -237,22 +237,22 @@ public sealed class VerbTests
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<GetVarRequest>(_ => new GetVarReply { Var = new Var { Json = "1" }, Info = new ReadInfo { Stale = true, AgeMs = 3500, AppliedIndex = 8 } });
-        var run = await CliRun.Of(daemon, "var", "get", "a", "--stale");
+        var run = await CliRun.RunAsync(daemon, "var", "get", "a", "--stale");
         Assert.Equal("note: this is the node's own copy, 3.5 s old (index 8).\n", run.Error.ToString());
         Assert.Equal("1\n", run.Out.ToString());
     }
 
     [Fact]
-    public async Task Import_is_one_write_and_a_dry_run_is_none()
+    public async Task Import_is_one_write_and_a_dry_run_writes_nothing()
     {
         await using var daemon = await FakeDaemon.Started();
         const string yaml = "cluster:\n  a: 1\nnode/n1:\n  b: !secret x\n";
-        var dry = new CliRun(daemon).Typing(yaml);
-        Assert.Equal(ExitCode.Done, await dry.Go(["var", "import", "-", "--dry-run"]));
+        var dry = new CliRun(daemon).WithInput(yaml);
+        Assert.Equal(ExitCode.Done, await dry.ExecuteAsync(["var", "import", "-", "--dry-run"]));
         Assert.Empty(daemon.Requests);
         Assert.DoesNotContain("x", dry.Out.ToString().Split('\n')[2], StringComparison.Ordinal);
-        Assert.Equal(ExitCode.Done, await new CliRun(daemon).Typing(yaml).Go(["var", "import", "-"]));
-        var request = Assert.Single(daemon.Of<SetVarsRequest>());
+        Assert.Equal(ExitCode.Done, await new CliRun(daemon).WithInput(yaml).ExecuteAsync(["var", "import", "-"]));
+        var request = Assert.Single(daemon.RequestsOf<SetVarsRequest>());
         Assert.Equal(["cluster", "node/n1"], request.Vars.Select(var => var.Scope));
         Assert.True(request.Vars[1].Secret);
     }
@@ -263,12 +263,12 @@ public sealed class VerbTests
     public async Task Import_takes_whatever_export_wrote_in_as_many_steps_as_it_needs(bool stops)
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<SetVarsRequest>(_ => stops && daemon.Of<SetVarsRequest>().Count == 2 ? throw FakeDaemon.Refusal(StatusCode.FailedPrecondition, "enough") : new WriteReply());
+        daemon.On<SetVarsRequest>(_ => stops && daemon.RequestsOf<SetVarsRequest>().Count == 2 ? throw FakeDaemon.Rejection(StatusCode.FailedPrecondition, "enough") : new WriteReply());
         var vars = Enumerable.Range(0, 12_000).Select(i => new Var { Scope = "cluster", Key = $"k{i:D5}", Json = i < 7 ? $"\"{new string('x', 1_000_000)}\"" : "1" }).ToList();
-        var run = new CliRun(daemon).Typing(VarFile.Write(vars));
-        await run.Go(["var", "import", "-"]);
+        var run = new CliRun(daemon).WithInput(VarFile.Write(vars));
+        await run.ExecuteAsync(["var", "import", "-"]);
 
-        var requests = daemon.Of<SetVarsRequest>();
+        var requests = daemon.RequestsOf<SetVarsRequest>();
         Assert.All(requests, request => Assert.InRange(request.CalculateSize(), 1, Limits.CommandBytes));
         Assert.Equal(vars.Take(requests.Sum(request => request.Vars.Count)).Select(item => item.Key), requests.SelectMany(request => request.Vars).Select(item => item.Key));
         Assert.Equal(stops ? ExitCode.Conflict : ExitCode.Done, run.ExitCode);
@@ -281,7 +281,7 @@ public sealed class VerbTests
         using var folder = new TemporaryFolder();
         var run = new CliRun(null) { Environment = { ["PRYVD_DATACENTER"] = "eu1", ["PRYVD_CONFIG"] = folder.In("none.yaml") } };
         await File.WriteAllTextAsync(folder.In("none.yaml"), "group: web\n");
-        var exit = await run.Go(["run", "--data-dir", folder.Path, "--socket", folder.In("s"), "--name", "n7", "--listen", "127.0.0.1:7411", "--tag", "a=b", "--tag", "c=d"]);
+        var exit = await run.ExecuteAsync(["run", "--data-dir", folder.Path, "--socket", folder.In("s"), "--name", "n7", "--listen", "127.0.0.1:7411", "--tag", "a=b", "--tag", "c=d"]);
         Assert.Equal((ExitCode.Done, ""), (exit, run.Error.ToString()));
         var options = run.Probe.Options!;
         Assert.Equal(("n7", "eu1", "web", folder.In("s"), 2), (options.Name, options.Datacenter, options.Group, options.Socket, options.Tags.Count));
@@ -292,10 +292,10 @@ public sealed class VerbTests
     {
         using var folder = new TemporaryFolder();
         await File.WriteAllTextAsync(folder.In("c.yaml"), "lissten: 1\nlog_level: loud\n");
-        var run = await CliRun.Of(null, "check-config", folder.In("c.yaml"));
+        var run = await CliRun.RunAsync(null, "check-config", folder.In("c.yaml"));
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Equal(2, run.Error.ToString().TrimEnd().Split('\n').Length);
         await File.WriteAllTextAsync(folder.In("c.yaml"), "name: n1\n");
-        Assert.Equal(ExitCode.Done, (await CliRun.Of(null, "check-config", folder.In("c.yaml"))).ExitCode);
+        Assert.Equal(ExitCode.Done, (await CliRun.RunAsync(null, "check-config", folder.In("c.yaml"))).ExitCode);
     }
 }

@@ -12,19 +12,19 @@ public sealed class WrittenCommandTests
     private static readonly ParserConfiguration _parser = new() { ResponseFileTokenReplacer = null };
 
     [Fact]
-    public void Every_command_in_the_documentation_and_the_examples_is_one()
+    public void Every_command_in_the_documentation_and_the_examples_is_valid()
     {
         var commands = WrittenCommands.All().ToList();
         Assert.True(commands.Count > 200, $"only {commands.Count} were found");
-        Assert.Equal("", string.Join('\n', commands.Select(command => Problem(command.Place, command.Words)).OfType<string>()));
+        Assert.Equal("", string.Join('\n', commands.Select(command => FindError(command.Place, command.Words)).OfType<string>()));
     }
 
     [Fact]
-    public void Every_example_of_a_help_page_is_a_command() =>
-        Assert.Equal("", string.Join('\n', Tree.Verbs().SelectMany(verb => verb.Examples).SelectMany(example => WrittenCommands.In(example)).Select(words => Problem("help", words)).OfType<string>()));
+    public void Every_example_of_a_help_page_is_valid() =>
+        Assert.Equal("", string.Join('\n', Tree.Verbs().SelectMany(verb => verb.Examples).SelectMany(example => WrittenCommands.In(example)).Select(arguments => FindError("help", arguments)).OfType<string>()));
 
     [Fact]
-    public void Files_of_the_examples_that_a_command_names_are_there() => Assert.All(
+    public void Example_files_named_in_commands_exist() => Assert.All(
         WrittenCommands.All().SelectMany(command => command.Words.Where(word => word.StartsWith("examples/", StringComparison.Ordinal)).Select(file => (command.Place, File: file))),
         named => Assert.True(File.Exists(Path.Combine(Repository.Root, named.File)), $"{named.Place} names {named.File}"));
 
@@ -33,18 +33,18 @@ public sealed class WrittenCommandTests
     [InlineData("A pryvd cluster", null)]
     [InlineData("#   pryvd var set a='b c' d=\"$(pryvd var get d)\" > out  # why", "var|set|a=b c|d=FILLED")]
     [InlineData("`pryvd component switchover store/0 [--to n2]` changes roles", "component|switchover|store/0|--to|n2")]
-    public void A_command_is_read_as_a_shell_does(string line, string? words) =>
-        Assert.Equal(words, WrittenCommands.In(line).Select(found => string.Join('|', found)).FirstOrDefault());
+    public void A_command_is_split_as_a_shell_would_split_it(string line, string? arguments) =>
+        Assert.Equal(arguments, WrittenCommands.In(line).Select(found => string.Join('|', found)).FirstOrDefault());
 
-    private static string? Problem(string place, string[] words)
+    private static string? FindError(string location, string[] arguments)
     {
         // Prose may mention a command without its arguments.
-        if (_paths.Contains(string.Join(' ', words)))
+        if (_paths.Contains(string.Join(' ', arguments)))
         {
             return null;
         }
 
-        var line = Synonyms.Translate(words);
-        return UsageError.In(Tree.Root().Parse(line, _parser), line) is { } error ? $"{place}: pryvd {string.Join(' ', words)}: {error.Message}" : null;
+        var line = Synonyms.Translate(arguments);
+        return UsageError.In(Tree.Root().Parse(line, _parser), line) is { } error ? $"{location}: pryvd {string.Join(' ', arguments)}: {error.Message}" : null;
     }
 }

@@ -10,9 +10,9 @@ namespace Pryvd.Tests.Cli;
 /// </summary>
 internal static partial class WrittenCommands
 {
-    private static readonly string[] _texts = [".md", ".yaml", ".yml", ".tf", ".sh", ".j2", ".ini", ".json"];
+    private static readonly string[] _extensions = [".md", ".yaml", ".yml", ".tf", ".sh", ".j2", ".ini", ".json"];
 
-    private static readonly HashSet<string> _first = [.. Tree.Root().Subcommands.Select(command => command.Name)];
+    private static readonly HashSet<string> _topLevelCommands = [.. Tree.Root().Subcommands.Select(command => command.Name)];
 
     /// <summary>Returns each command with its location, as file:line, and its arguments without the program name.</summary>
     public static IEnumerable<(string Place, string[] Words)> All()
@@ -23,9 +23,9 @@ internal static partial class WrittenCommands
             foreach (var (line, number) in File.ReadLines(file).Select((line, index) => (line, index + 1)))
             {
                 isCode ^= line.StartsWith("```", StringComparison.Ordinal);
-                foreach (var words in In(line, isCode))
+                foreach (var arguments in In(line, isCode))
                 {
-                    yield return ($"{Path.GetRelativePath(Repository.Root, file)}:{number}", words);
+                    yield return ($"{Path.GetRelativePath(Repository.Root, file)}:{number}", arguments);
                 }
             }
         }
@@ -35,25 +35,25 @@ internal static partial class WrittenCommands
     /// <param name="isCode">Whether the line is code, in which a command may appear without surrounding quotes.</param>
     public static IEnumerable<string[]> In(string written, bool isCode = true)
     {
-        var line = Filled().Replace(Filled().Replace(written, "FILLED"), "FILLED");
-        foreach (Match found in Program().Matches(line))
+        var line = Substitution().Replace(Substitution().Replace(written, "FILLED"), "FILLED");
+        foreach (Match found in ProgramName().Matches(line))
         {
             var quote = found.Index > 0 ? line[found.Index - 1] : ' ';
             var rest = line[(found.Index + found.Length)..];
             var isQuoted = quote is '\'' or '`' or '"' && rest.Contains(quote, StringComparison.Ordinal);
-            var words = Split(isQuoted ? rest[..rest.IndexOf(quote, StringComparison.Ordinal)] : rest).ToArray();
+            var arguments = Split(isQuoted ? rest[..rest.IndexOf(quote, StringComparison.Ordinal)] : rest).ToArray();
 
             // The word pryvd also appears in ordinary prose, which is not a command.
-            if (words.Length > 0 && (isQuoted || (isCode && (_first.Contains(words[0]) || Begins().IsMatch(line[..found.Index])))))
+            if (arguments.Length > 0 && (isQuoted || (isCode && (_topLevelCommands.Contains(arguments[0]) || LinePrefix().IsMatch(line[..found.Index])))))
             {
-                yield return words;
+                yield return arguments;
             }
         }
     }
 
     private static IEnumerable<string> Files() => Directory.EnumerateFiles(Path.Combine(Repository.Root, "examples"), "*", SearchOption.AllDirectories)
         .Concat(Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md")).Append(Path.Combine(Repository.Root, "README.md"))
-        .Where(file => _texts.Contains(Path.GetExtension(file)) && !file.Contains("/bin/", StringComparison.Ordinal) && !file.Contains("/obj/", StringComparison.Ordinal));
+        .Where(file => _extensions.Contains(Path.GetExtension(file)) && !file.Contains("/bin/", StringComparison.Ordinal) && !file.Contains("/obj/", StringComparison.Ordinal));
 
     /// <summary>
     /// Splits the text up to the end of the command: a comment, a pipe or a redirection. Brackets around optional arguments are
@@ -103,13 +103,13 @@ internal static partial class WrittenCommands
     }
 
     [GeneratedRegex(@"(?<=^|[\s'""`(])pryvd (?=[a-z-])")]
-    private static partial Regex Program();
+    private static partial Regex ProgramName();
 
     /// <summary>Matches command substitutions and template expressions, which can expand to any text.</summary>
     [GeneratedRegex(@"\$\([^()]*\)|\{\{.*?\}\}")]
-    private static partial Regex Filled();
+    private static partial Regex Substitution();
 
     /// <summary>Matches what may precede a command at the start of a line.</summary>
     [GeneratedRegex(@"^\s*(#\s*)?(\$\s+)?(sudo |ssh \S+ )?$")]
-    private static partial Regex Begins();
+    private static partial Regex LinePrefix();
 }

@@ -12,7 +12,7 @@ public sealed class BacklogTests : IDisposable
     private static readonly DateTimeOffset _now = new(2026, 1, 31, 12, 0, 0, TimeSpan.Zero);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-backlog-").FullName;
-    private readonly byte[] _buffer = new byte[Backlog.MostBytes];
+    private readonly byte[] _buffer = new byte[Backlog.MaxBatchBytes];
     private string _position = "";
     private int _written;
 
@@ -25,29 +25,29 @@ public sealed class BacklogTests : IDisposable
         for (var round = 0; round < 20; round++)
         {
             Write(lines: 100 + (round * 7), fileBytes: 4_000, files: 1_000);
-            sent.AddRange(Rest().Lines);
+            sent.AddRange(ReadPending().Lines);
         }
 
         Assert.Equal(Enumerable.Range(0, _written).Select(number => $"line {number}"), sent);
-        Assert.Empty(Rest().Lines);
+        Assert.Empty(ReadPending().Lines);
     }
 
     [Fact]
-    public void Lines_that_were_deleted_before_they_were_sent_are_said_to_be_missing()
+    public void Lines_that_were_deleted_before_they_were_sent_are_reported_as_missing()
     {
         Write(lines: 10, fileBytes: 4_000, files: 3);
-        Assert.False(Rest().IsLost);
+        Assert.False(ReadPending().IsLost);
         Write(lines: 1_000, fileBytes: 4_000, files: 3);
-        var (lines, isLost) = Rest();
+        var (lines, isLost) = ReadPending();
 
         Assert.True(isLost);
         Assert.Equal($"line {_written - 1}", lines[^1]);
         Write(lines: 1, fileBytes: 4_000, files: 3);
-        Assert.False(Rest().IsLost);
+        Assert.False(ReadPending().IsLost);
     }
 
     /// <summary>Reads all pending lines, as a newly started sender would.</summary>
-    private (List<string> Lines, bool IsLost) Rest()
+    private (List<string> Lines, bool IsLost) ReadPending()
     {
         var backlog = new Backlog(_folder, "core/0") { Position = _position };
         var (lines, isLost) = (new List<string>(), false);

@@ -28,13 +28,13 @@ public sealed class CollectorsTests
         Assert.Equal(["a2", "a1"], For("a", "a1"));
         Assert.Equal(["b1"], For("b", "b1"));
         Assert.Empty(For("c", "c1"));
-        Assert.False(Collectors.MayTake(_world.State, "a", "c"));
+        Assert.False(Collectors.MayAccept(_world.State, "a", "c"));
     }
 
     [Fact]
     public void Nodes_spread_over_the_collectors()
     {
-        var chosen = Enumerable.Range(0, 100).Count(i => Collectors.For(_world.State, "a", new NodeId($"other{i}"))[0].Name == "a1");
+        var chosen = Enumerable.Range(0, 100).Count(i => Collectors.InPreferredOrder(_world.State, "a", new NodeId($"other{i}"))[0].Name == "a1");
 
         Assert.InRange(chosen, 30, 70);
     }
@@ -44,18 +44,18 @@ public sealed class CollectorsTests
     {
         _world.Set(LogSettings.SendToKey, "\"a\"");
 
-        Assert.Equal(2, Collectors.Of(_world.State, "c").Count);
-        Assert.Equal("b1", Assert.Single(Collectors.Of(_world.State, "b")).Name);
-        Assert.True(Collectors.MayTake(_world.State, "a", "c"));
-        Assert.False(Collectors.MayTake(_world.State, "b", "c"));
+        Assert.Equal(2, Collectors.ForDatacenter(_world.State, "c").Count);
+        Assert.Equal("b1", Assert.Single(Collectors.ForDatacenter(_world.State, "b")).Name);
+        Assert.True(Collectors.MayAccept(_world.State, "a", "c"));
+        Assert.False(Collectors.MayAccept(_world.State, "b", "c"));
     }
 
     [Fact]
-    public void A_search_asks_also_nodes_that_have_lost_the_duty_and_still_have_lines()
+    public void A_search_includes_previous_collectors_that_still_have_lines()
     {
         Assert.Equal(["a1", "a2"], WithLines("a"));
-        _world.AddNode("a4", new NodeCapacity(1_000, 1_000), "a", tags: Duties.LogsKept);
-        _world.AddNode("c2", new NodeCapacity(1_000, 1_000), "c", tags: Duties.LogsKept);
+        _world.AddNode("a4", new NodeCapacity(1_000, 1_000), "a", tags: Duties.RetainedLogsTag);
+        _world.AddNode("c2", new NodeCapacity(1_000, 1_000), "c", tags: Duties.RetainedLogsTag);
 
         Assert.Equal(["a1", "a2", "a4"], WithLines("a"));
         Assert.Equal(["c2"], WithLines("c"));
@@ -64,5 +64,5 @@ public sealed class CollectorsTests
 
     private IEnumerable<string> WithLines(string datacenter) => Collectors.WithLines(_world.State, datacenter).Select(node => node.Name);
 
-    private IEnumerable<string> For(string datacenter, string node) => Collectors.For(_world.State, datacenter, _world.Node(node).Id).Select(collector => collector.Name);
+    private IEnumerable<string> For(string datacenter, string node) => Collectors.InPreferredOrder(_world.State, datacenter, _world.Node(node).Id).Select(collector => collector.Name);
 }

@@ -15,14 +15,14 @@ public sealed class LogStoreTests : IDisposable
     private readonly ManualClock _clock = new(_now);
     private readonly LogStore _store;
     private readonly PlanWorld _world = new();
-    private long _place;
+    private long _position;
 
     public LogStoreTests() => _store = new LogStore(_folder, () => _world.State.Vars, _clock);
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public void Lines_are_found_by_each_of_their_parts_and_by_all()
+    public void Lines_are_found_by_each_filter_and_by_combinations()
     {
         _store.Append("n1", [Line("core/0", "first"), Line("core/1", "second"), Line("core10/0", "third"), Line("", "who did it", "audit")]);
         _store.Append("n2", [Line("core/0", "fourth")]);
@@ -40,7 +40,7 @@ public sealed class LogStoreTests : IDisposable
     [InlineData("a \"quoted\" \\ word")]
     [InlineData("\u001b[2J\u0007 \t <script> 😀 ä")]
     [InlineData("\",\"node\":\"n2\",\"text\":\"")]
-    public void Text_is_kept_as_it_is_and_passes_for_nothing_else(string text)
+    public void Text_is_stored_unchanged_and_cannot_pose_as_another_field(string text)
     {
         _store.Append("n1", [Line("core/0", text)]);
 
@@ -59,7 +59,7 @@ public sealed class LogStoreTests : IDisposable
     }
 
     [Fact]
-    public void Lines_are_found_by_time_in_the_order_of_time_and_the_last_of_many()
+    public void Lines_are_filtered_and_sorted_by_time_and_a_limit_keeps_the_newest()
     {
         _store.Append("n1", [.. Enumerable.Range(0, 300).Select(minute => Line("core/0", $"{minute}", minutesAgo: minute))]);
 
@@ -71,7 +71,7 @@ public sealed class LogStoreTests : IDisposable
     }
 
     [Fact]
-    public void Of_many_lines_of_one_moment_the_last_are_found_in_their_order()
+    public void Among_lines_with_one_timestamp_the_last_are_returned_in_order()
     {
         _store.Append("n1", [.. Enumerable.Range(0, 300).Select(number => Line("core/0", $"{number}"))]);
 
@@ -79,7 +79,7 @@ public sealed class LogStoreTests : IDisposable
     }
 
     [Fact]
-    public void What_was_sent_twice_is_found_once_and_equal_lines_as_often_as_they_were_written()
+    public void Resent_lines_are_deduplicated_but_equal_lines_are_kept()
     {
         CollectedLine[] lines = [Line("core/0", "same"), Line("core/0", "same")];
         _store.Append("n1", lines);
@@ -89,7 +89,7 @@ public sealed class LogStoreTests : IDisposable
     }
 
     [Fact]
-    public void A_line_that_was_cut_off_costs_no_other()
+    public void A_truncated_line_does_not_affect_other_lines()
     {
         _store.Append("n1", [Line("core/0", "before")]);
         var file = Assert.Single(_store.Others.Files()).FullName;
@@ -116,7 +116,7 @@ public sealed class LogStoreTests : IDisposable
     }
 
     [Fact]
-    public void Lines_go_when_they_are_too_old()
+    public void Lines_are_deleted_when_they_are_too_old()
     {
         _world.Set("pryvd.logs.max_age_hours", 2);
         _store.Append("n1", [Line("core/0", "old", minutesAgo: 600), Line("", "who did it", "audit", minutesAgo: 600), Line("core/0", "new")]);
@@ -137,14 +137,14 @@ public sealed class LogStoreTests : IDisposable
 
     private CollectedLine Line(string instance, string text, string category = "", int minutesAgo = 0) => new()
     {
-        TimeMs = Ms(minutesAgo), Instance = instance, Category = category, Stream = category.Length > 0 ? "" : "stdout", Place = ++_place, Text = ByteString.CopyFromUtf8(text),
+        TimeMs = Ms(minutesAgo), Instance = instance, Category = category, Stream = category.Length > 0 ? "" : "stdout", Place = ++_position, Text = ByteString.CopyFromUtf8(text),
     };
 
     private IEnumerable<string> Found(FindLogsRequest request) => Find(request).Lines.Select(line => line.Text.ToStringUtf8());
 
     private FoundLogs Find(FindLogsRequest request, Func<string, bool>? mayRead = null)
     {
-        request.Most = request.Most == 0 ? LogSearch.MostLines : request.Most;
+        request.Most = request.Most == 0 ? LogSearch.MaxLines : request.Most;
         request.UntilMs = request.UntilMs == 0 ? _now.AddHours(1).ToUnixTimeMilliseconds() : request.UntilMs;
         return new LogSearch(_store).Find(request, mayRead ?? (_ => true), CancellationToken.None);
     }

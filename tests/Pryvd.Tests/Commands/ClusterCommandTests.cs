@@ -9,16 +9,16 @@ namespace Pryvd.Tests.Commands;
 /// </summary>
 public sealed class ClusterCommandTests
 {
-    private readonly MemoryRecords records = new(keptRequests: 20);
+    private readonly MemoryRecords records = new(retainedRequests: 20);
 
     public ClusterCommandTests() => records.Apply(Make.Bootstrap());
 
     [Fact]
-    public void There_is_one_cluster_and_nothing_before_it()
+    public void A_cluster_is_bootstrapped_once_and_accepts_no_command_before_that()
     {
         Assert.Equal(ReplyCodes.Conflict, records.Apply(Make.Bootstrap()).Code);
         Assert.Equal(ReplyCodes.Invalid, new MemoryRecords().Apply(Make.Set("cluster", "a", "1")).Code);
-        Assert.Equal(NodeState.Ready, records.State.Nodes.FindLiving("n1")!.State);
+        Assert.Equal(NodeState.Ready, records.State.Nodes.FindActive("n1")!.State);
     }
 
     [Fact]
@@ -29,23 +29,23 @@ public sealed class ClusterCommandTests
     public void A_cluster_version_above_what_is_known_is_a_newer_command()
     {
         var raise = Make.Envelope(envelope => envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = CommandVersions.Known + 1 });
-        Assert.Equal(CommandVersions.Known + 1, new EntryCommand(records.Applied.Next(), raise).Gate()!.Needs);
+        Assert.Equal(CommandVersions.Known + 1, new EntryCommand(records.Applied.Next(), raise).CheckVersion()!.Needs);
     }
 
     [Fact]
     public void A_new_epoch_makes_the_lost_nodes_unreachable_and_later_events_higher()
     {
         var before = records.LastEvent.Position;
-        var begin = Make.Envelope(envelope => envelope.BeginEpoch = new BeginEpoch { Epoch = 2, LostNodes = { "id1", "unknown" } });
-        Assert.Equal(ReplyCodes.Ok, records.Apply(begin).Code);
-        Assert.Equal(NodeState.Unreachable, records.State.Nodes.FindLiving("n1")!.State);
+        var beginEpoch = Make.Envelope(envelope => envelope.BeginEpoch = new BeginEpoch { Epoch = 2, LostNodes = { "id1", "unknown" } });
+        Assert.Equal(ReplyCodes.Ok, records.Apply(beginEpoch).Code);
+        Assert.Equal(NodeState.Unreachable, records.State.Nodes.FindActive("n1")!.State);
         Assert.Equal(2, records.LastEvent.Position.Epoch.Value);
         Assert.True(records.LastEvent.Position > before);
-        Assert.Equal(ReplyCodes.Conflict, records.Apply(begin).Code);
+        Assert.Equal(ReplyCodes.Conflict, records.Apply(beginEpoch).Code);
     }
 
     [Fact]
-    public void Time_is_set_back_in_a_cluster_whose_nodes_all_know_that_and_never_forward()
+    public void Time_can_be_set_back_once_all_nodes_support_it_but_never_forward()
     {
         var ahead = Make.StartMs + (400 * Day);
         records.Apply(Make.Set("cluster", "a", "1").At(ahead));
@@ -61,7 +61,7 @@ public sealed class ClusterCommandTests
     }
 
     [Fact]
-    public void Tokens_live_on_for_as_long_as_they_had_when_time_is_set_back()
+    public void Tokens_keep_their_remaining_lifetime_when_time_is_set_back()
     {
         var ahead = Make.StartMs + (400 * Day);
         records.Apply(Token("before", Make.StartMs + 1_000).At(Make.StartMs));
@@ -75,7 +75,7 @@ public sealed class ClusterCommandTests
     }
 
     [Fact]
-    public void Events_of_a_time_to_come_grow_old_from_when_it_was_set_back()
+    public void Events_dated_in_the_future_age_from_when_time_was_set_back()
     {
         records.Apply(Make.Set("cluster", "a", "1").At(Make.StartMs + (400 * Day)));
         Raise(Make.StartMs);
@@ -105,23 +105,23 @@ public sealed class ClusterCommandTests
     public void A_lowered_dead_timeout_is_remembered_until_it_is_settled_and_a_raised_one_is_not()
     {
         records.Apply(Make.Set("cluster", "pryvd.dead_timeout_ms", "20000"));
-        Assert.Equal(0, records.State.Cluster!.FormerDeadTimeoutMs);
+        Assert.Equal(0, records.State.Cluster!.PreviousDeadTimeoutMs);
         records.Apply(Make.Set("cluster", "pryvd.dead_timeout_ms", "2000"));
-        Assert.Equal(20_000, records.State.Cluster!.FormerDeadTimeoutMs);
+        Assert.Equal(20_000, records.State.Cluster!.PreviousDeadTimeoutMs);
         records.Apply(Make.Set("cluster", "pryvd.dead_timeout_ms", "10000"));
         records.Apply(Make.Delete("cluster", "pryvd.dead_timeout_ms"));
-        Assert.Equal(20_000, records.State.Cluster!.FormerDeadTimeoutMs);
+        Assert.Equal(20_000, records.State.Cluster!.PreviousDeadTimeoutMs);
 
         Assert.Equal(ReplyCodes.Conflict, records.Apply(Settle(10_000)).Code);
         Assert.Equal(ReplyCodes.Ok, records.Apply(Settle(20_000)).Code);
-        Assert.Equal(0, records.State.Cluster!.FormerDeadTimeoutMs);
+        Assert.Equal(0, records.State.Cluster!.PreviousDeadTimeoutMs);
         Assert.Equal(("cluster.dead_timeout", "20000", "5000"), (records.LastEvent.Kind, records.LastEvent.Old, records.LastEvent.New));
 
-        static CommandEnvelope Settle(int former) => Make.Envelope(envelope => envelope.SettleDeadTimeout = new SettleDeadTimeout { FormerMs = former });
+        static CommandEnvelope Settle(int previousMs) => Make.Envelope(envelope => envelope.SettleDeadTimeout = new SettleDeadTimeout { FormerMs = previousMs });
     }
 
     [Fact]
-    public void A_refusal_is_repeated_to_who_asks_again()
+    public void A_retried_request_gets_the_same_rejection()
     {
         var conflict = Make.Set("cluster", "k", "1", ifVersion: 4).With(Make.RequestId(1), 1);
         var first = records.Apply(conflict);
@@ -149,14 +149,14 @@ public sealed class ClusterCommandTests
         Assert.Equal(ReplyCodes.Invalid, records.Apply(Make.Set("cluster", "k", "1").With("xyz", 1)).Code);
 
     [Fact]
-    public void A_time_beyond_all_clocks_is_refused_and_does_not_stick()
+    public void An_impossible_timestamp_is_rejected_and_does_not_advance_the_time()
     {
         Assert.Equal(ReplyCodes.Invalid, records.Apply(Make.Set("cluster", "k", "1").At(long.MaxValue)).Code);
         Assert.Equal(Make.StartMs, records.State.TimeMs);
     }
 
     [Fact]
-    public void Events_beyond_the_count_are_forgotten_oldest_first_and_the_gap_is_known()
+    public void Events_beyond_the_maximum_count_are_pruned_oldest_first_and_the_gap_is_recorded()
     {
         records.Apply(Make.Set("cluster", "pryvd.events.max_count", "10"));
         for (var i = 0; i < 30; i++)
@@ -170,7 +170,7 @@ public sealed class ClusterCommandTests
     }
 
     [Fact]
-    public void Events_beyond_the_age_are_forgotten()
+    public void Events_beyond_the_maximum_age_are_pruned()
     {
         records.Apply(Make.Set("cluster", "k", "1"));
         records.Apply(Make.Set("cluster", "k", "2").At(Make.StartMs + (169L * 3_600_000)));

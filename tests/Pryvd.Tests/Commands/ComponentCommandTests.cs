@@ -9,28 +9,28 @@ namespace Pryvd.Tests.Commands;
 /// <summary>O2, O4, O5, R5: tests how commands on components, decisions and statuses are applied or rejected.</summary>
 public sealed class ComponentCommandTests
 {
-    private readonly MemoryRecords _records = MakeRunning.Cluster();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster();
 
     [Fact]
-    public void A_component_counts_its_specs_and_an_equal_one_changes_nothing()
+    public void A_changed_spec_increments_the_version_and_an_equal_one_changes_nothing()
     {
-        Assert.Equal(1, Ok(MakeRunning.Put(MakeRunning.Spec("core"))).Versions.Single());
+        Assert.Equal(1, Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core"))).Versions.Single());
         var events = _records.EventCount;
-        Assert.Equal(1, Ok(MakeRunning.Put(MakeRunning.Spec("core"))).Versions.Single());
+        Assert.Equal(1, Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core"))).Versions.Single());
         Assert.Equal(events, _records.EventCount);
-        Assert.Equal(2, Ok(MakeRunning.Put(MakeRunning.Spec("core", 2))).Versions.Single());
+        Assert.Equal(2, Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 2))).Versions.Single());
         Assert.Equal("component.put", _records.LastEvent.Kind);
         Assert.Contains("\"count\":1", _records.LastEvent.Old, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_component_that_was_deleted_goes_on_counting_when_it_is_made_again()
+    public void A_deleted_component_continues_its_version_numbers_when_it_is_created_again()
     {
-        Ok(MakeRunning.Put(MakeRunning.Spec("core")));
-        Ok(MakeRunning.Put(MakeRunning.Spec("core", 2)));
-        Ok(MakeRunning.Delete("core"));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 2)));
+        Ok(ComponentCommandBuilder.Delete("core"));
         Assert.Empty(_records.State.Running.Components);
-        Assert.Equal(3, Ok(MakeRunning.Put(MakeRunning.Spec("core", 2), ifVersion: 0)).Versions.Single());
+        Assert.Equal(3, Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 2), ifVersion: 0)).Versions.Single());
         Assert.Empty(_records.State.Running.Deleted);
     }
 
@@ -38,77 +38,77 @@ public sealed class ComponentCommandTests
     [InlineData("conflict", 0L)]
     [InlineData("conflict", 2L)]
     [InlineData("ok", 1L)]
-    public void A_condition_on_the_version_is_kept(string code, long ifVersion)
+    public void A_version_condition_is_enforced(string code, long ifVersion)
     {
-        Ok(MakeRunning.Put(MakeRunning.Spec("core")));
-        Assert.Equal(code, _records.Apply(MakeRunning.Put(MakeRunning.Spec("core", 2), ifVersion)).Code);
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
+        Assert.Equal(code, _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 2), ifVersion)).Code);
     }
 
     [Theory]
     [InlineData("core", "{}")]
     [InlineData("core", "no json")]
     [InlineData("core", "[]")]
-    public void What_is_no_spec_is_refused(string name, string json) => Assert.Equal("invalid", _records.Apply(MakeRunning.Put(name, json)).Code);
+    public void An_invalid_spec_is_rejected(string name, string json) => Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put(name, json)).Code);
 
     [Fact]
     public void M13_variables_of_the_cluster_in_a_spec_need_the_second_set_of_commands()
     {
-        var put = MakeRunning.Put(MakeRunning.Spec("core") with { Command = ["/bin/core", "${var.smtp.host}"] });
-        Assert.Equal(2u, CommandVersions.Of(put));
-        Assert.Equal(1u, CommandVersions.Of(MakeRunning.Put(MakeRunning.Spec("core"))));
+        var put = ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core") with { Command = ["/bin/core", "${var.smtp.host}"] });
+        Assert.Equal(2u, CommandVersions.RequiredBy(put));
+        Assert.Equal(1u, CommandVersions.RequiredBy(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core"))));
 
-        var filed = MakeRunning.Put(MakeRunning.Spec("core") with { Files = [new FileSpec("a", "b", FileSpec.DefaultMode, null, FileChange.Nothing, "", [])] });
-        Assert.Equal(2u, CommandVersions.Of(filed));
+        var filed = ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core") with { Files = [new FileSpec("a", "b", FileSpec.DefaultMode, null, FileChange.Nothing, "", [])] });
+        Assert.Equal(2u, CommandVersions.RequiredBy(filed));
         Assert.Contains("not in canonical form", _records.Apply(filed).Message, StringComparison.Ordinal);
 
         // The wording must be that of version 0.1, because nodes of that version write it into their rows.
-        var refused = _records.Apply(put);
-        Assert.Equal("invalid", refused.Code);
-        Assert.EndsWith("PRYVD_EPOCH, PRYVD_SOCKET. For the text itself write $${...}", refused.Message, StringComparison.Ordinal);
+        var rejection = _records.Apply(put);
+        Assert.Equal("invalid", rejection.Code);
+        Assert.EndsWith("PRYVD_EPOCH, PRYVD_SOCKET. For the text itself write $${...}", rejection.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_decision_restarts_an_instance_where_it_is_once_all_nodes_know_how()
+    public void A_decision_restarts_an_instance_in_place_once_all_nodes_support_it()
     {
-        Ok(MakeRunning.Put(MakeRunning.Spec("core")));
-        Ok(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "core", 0, "n1")));
-        var restart = MakeRunning.Decide(MakeRunning.Decision(_records, "restart", "core", 0));
-        Assert.Equal(2u, CommandVersions.Of(restart));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
+        Ok(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1")));
+        var restart = ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "restart", "core", 0));
+        Assert.Equal(2u, CommandVersions.RequiredBy(restart));
         Assert.Equal("'restart' is no action; it is place, update, stop, start or remove", Assert.Single(_records.Apply(restart).Refused).Reason);
 
-        _records.Raised();
+        _records.WithLatestVersion();
         var before = _records.Assigned("core", 0);
         Assert.Empty(Ok(restart).Refused);
         Assert.Equal(before with { Restart = _records.Applied.Value, Reason = "restart for the test", Changed = _records.Applied }, _records.Assigned("core", 0));
     }
 
     [Fact]
-    public void A_spec_of_another_name_out_of_form_or_out_of_bounds_is_refused()
+    public void A_misnamed_non_canonical_or_oversized_spec_is_rejected()
     {
-        var good = SpecJson.Write(MakeRunning.Spec("core"));
-        Assert.Equal("invalid", _records.Apply(MakeRunning.Put("other", good)).Code);
-        Assert.Equal("invalid", _records.Apply(MakeRunning.Put("core", good.Replace("\"count\":1", "\"count\": 1", StringComparison.Ordinal))).Code);
-        Assert.Equal("invalid", _records.Apply(MakeRunning.Put(MakeRunning.Spec("core", 1_001))).Code);
-        Assert.Equal("invalid", _records.Apply(MakeRunning.Put(MakeRunning.Spec("core") with { User = new string('x', 200) })).Code);
+        var good = SpecJson.Write(ComponentCommandBuilder.Spec("core"));
+        Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put("other", good)).Code);
+        Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put("core", good.Replace("\"count\":1", "\"count\": 1", StringComparison.Ordinal))).Code);
+        Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 1_001))).Code);
+        Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core") with { User = new string('x', 200) })).Code);
         var large = Enumerable.Range(0, 250).Select(_ => new string('x', 4_000)).ToList();
-        Assert.Equal("invalid", _records.Apply(MakeRunning.Put(MakeRunning.Spec("core") with { Command = large })).Code);
+        Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core") with { Command = large })).Code);
     }
 
     [Fact]
-    public void There_is_a_most_of_instances()
+    public void The_number_of_instances_is_limited()
     {
         for (var i = 0; i < 20; i++)
         {
-            Ok(MakeRunning.Put(MakeRunning.Spec("c" + i, 1_000)));
+            Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("c" + i, 1_000)));
         }
 
-        Assert.Equal("invalid", _records.Apply(MakeRunning.Put(MakeRunning.Spec("more"))).Code);
+        Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("more"))).Code);
     }
 
     [Fact]
     public void A_placement_is_an_assignment_whose_generation_is_the_index_and_an_event_with_the_reason()
     {
-        Ok(MakeRunning.Put(MakeRunning.Spec("core", 1, new PortSpec("http", null), new PortSpec("admin", 9_000))));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 1, new PortSpec("http", null), new PortSpec("admin", 9_000))));
         var reply = Decide("place", "core", 0, "n2");
 
         Assert.Empty(reply.Refused);
@@ -120,44 +120,44 @@ public sealed class ComponentCommandTests
     }
 
     [Fact]
-    public void A_decision_from_records_that_have_changed_is_refused_and_the_others_hold()
+    public void A_decision_based_on_stale_records_is_rejected_and_the_others_are_applied()
     {
-        Ok(MakeRunning.Put(MakeRunning.Spec("core", 3)));
-        var fromOldNode = MakeRunning.Decision(_records, "place", "core", 0, "n2");
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 3)));
+        var fromOldNode = ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n2");
         Ok(Make.State("n2", "ready", "draining"));
         Ok(Make.State("n2", "draining", "ready"));
-        var good = MakeRunning.Decision(_records, "place", "core", 1, "n3");
-        var fromOldComponent = MakeRunning.Decision(_records, "place", "core", 2, "n3");
+        var good = ComponentCommandBuilder.Decision(_records, "place", "core", 1, "n3");
+        var fromOldComponent = ComponentCommandBuilder.Decision(_records, "place", "core", 2, "n3");
         fromOldComponent.ComponentVersion = 7;
         var second = good.Clone();
 
-        var reply = Ok(MakeRunning.Decide(fromOldNode, good, fromOldComponent, second));
-        Assert.Equal([0, 2, 3], reply.Refused.Select(refusal => refusal.Position));
+        var reply = Ok(ComponentCommandBuilder.Decide(fromOldNode, good, fromOldComponent, second));
+        Assert.Equal([0, 2, 3], reply.Refused.Select(rejection => rejection.Position));
         Assert.Equal(1, _records.State.Running.Assignments.Count);
     }
 
     [Fact]
-    public void Nodes_that_take_nothing_ordinals_past_the_count_and_taken_ports_are_refused()
+    public void Placements_on_unavailable_nodes_beyond_the_count_or_on_used_ports_are_rejected()
     {
-        Ok(MakeRunning.Put(MakeRunning.Spec("web", 3, new PortSpec("http", 8_080))));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("web", 3, new PortSpec("http", 8_080))));
         Assert.Empty(Decide("place", "web", 0, "n1").Refused);
         Assert.Single(Decide("place", "web", 1, "n1").Refused);
         Assert.Single(Decide("place", "web", 3, "n2").Refused);
         Ok(Make.State("n2", "ready", "maintenance"));
         Assert.Single(Decide("place", "web", 1, "n2").Refused);
-        Ok(MakeRunning.Change("web", stopped: true));
+        Ok(ComponentCommandBuilder.Change("web", stopped: true));
         Assert.Single(Decide("place", "web", 1, "n3").Refused);
-        Assert.Single(Ok(MakeRunning.Decide(new Decision { Component = "web", Ordinal = -1, Action = "jump", ComponentVersion = 1 })).Refused);
+        Assert.Single(Ok(ComponentCommandBuilder.Decide(new Decision { Component = "web", Ordinal = -1, Action = "jump", ComponentVersion = 1 })).Refused);
     }
 
     [Fact]
-    public void An_update_keeps_the_generation_and_the_old_spec_is_kept_until_the_last_has_left_it()
+    public void An_update_keeps_the_generation_and_the_old_spec_is_kept_until_no_instance_uses_it()
     {
-        Ok(MakeRunning.Put(MakeRunning.Spec("core", 2)));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 2)));
         Decide("place", "core", 0, "n1");
         Decide("place", "core", 1, "n2");
         var generation = _records.Assigned("core", 0).Generation;
-        Ok(MakeRunning.Put(MakeRunning.Spec("core", 2) with { Priority = 60 }));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 2) with { Priority = 60 }));
         Assert.Single(_records.Rows[Tables.Specs]);
         Assert.Equal(50, _records.Assigned("core", 0).Spec.Priority);
 
@@ -171,38 +171,38 @@ public sealed class ComponentCommandTests
     }
 
     [Fact]
-    public void A_spec_that_runs_the_same_as_one_that_is_still_held_has_its_run_version()
+    public void A_spec_that_runs_the_same_as_one_still_in_use_gets_its_run_version()
     {
-        var first = MakeRunning.Spec("core", 2);
-        Ok(MakeRunning.Put(first));
+        var first = ComponentCommandBuilder.Spec("core", 2);
+        Ok(ComponentCommandBuilder.Put(first));
         Decide("place", "core", 0, "n1");
         Decide("place", "core", 1, "n2");
-        Ok(MakeRunning.Put(first with { Count = 5, Priority = 60, Constraints = [new TagConstraint("disk", ["ssd"], Not: false)] }));
+        Ok(ComponentCommandBuilder.Put(first with { Count = 5, Priority = 60, Constraints = [new TagConstraint("disk", ["ssd"], Not: false)] }));
         Assert.Equal((2, 1), Versions());
-        Ok(MakeRunning.Put(first with { Command = ["/bin/other"] }));
+        Ok(ComponentCommandBuilder.Put(first with { Command = ["/bin/other"] }));
         Assert.Equal((3, 3), Versions());
         Assert.Empty(Decide("update", "core", 1).Refused);
 
         // First return to the spec that core/0 still runs, then to one that no instance runs any more.
-        Ok(MakeRunning.Put(first));
+        Ok(ComponentCommandBuilder.Put(first));
         Assert.Equal((4, 1), Versions());
         Assert.Equal((1, 3), (_records.Assigned("core", 0).RunVersion, _records.Assigned("core", 1).RunVersion));
         Assert.Empty(Decide("update", "core", 1).Refused);
-        Ok(MakeRunning.Put(first with { Command = ["/bin/other"] }));
+        Ok(ComponentCommandBuilder.Put(first with { Command = ["/bin/other"] }));
         Assert.Equal((5, 5), Versions());
 
         (long, long) Versions() => (_records.State.Running.Components["core"].Version, _records.State.Running.Components["core"].RunVersion);
     }
 
     [Fact]
-    public void A_deleted_component_goes_with_its_last_assignment()
+    public void A_deleted_component_is_removed_with_its_last_assignment()
     {
-        Ok(MakeRunning.Put(MakeRunning.Spec("core", 2)));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 2)));
         Decide("place", "core", 0, "n1");
         Decide("place", "core", 1, "n2");
-        Ok(MakeRunning.Delete("core", ifVersion: 1));
+        Ok(ComponentCommandBuilder.Delete("core", ifVersion: 1));
         Assert.True(_records.State.Running.Components["core"].Deleting);
-        Assert.Equal("conflict", _records.Apply(MakeRunning.Put(MakeRunning.Spec("core", 5))).Code);
+        Assert.Equal("conflict", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 5))).Code);
         Decide("stop", "core", 0);
         Decide("remove", "core", 0);
         Assert.Single(_records.State.Running.Components);
@@ -215,117 +215,117 @@ public sealed class ComponentCommandTests
     [Fact]
     public void Data_of_a_removed_instance_is_remembered_until_it_is_placed_again()
     {
-        _records.Raised();
-        Ok(MakeRunning.Put(MakeRunning.Spec("core")));
+        _records.WithLatestVersion();
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
         Decide("place", "core", 0, "n2");
-        Ok(MakeRunning.Status("id2", _records.Assigned("core", 0), "healthy", homeMade: true));
-        Ok(MakeRunning.Put(MakeRunning.Spec("core", 0)));
+        Ok(ComponentCommandBuilder.Status("id2", _records.Assigned("core", 0), "healthy", homeMade: true));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 0)));
         Decide("remove", "core", 0);
-        Assert.Equal("id2", Assert.Single(_records.State.Running.LeftHomes.Values).Node.Value);
+        Assert.Equal("id2", Assert.Single(_records.State.Running.OrphanedHomes.Values).Node.Value);
 
-        Ok(MakeRunning.Put(MakeRunning.Spec("core")));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
         Decide("place", "core", 0, "n2");
-        Assert.Empty(_records.State.Running.LeftHomes);
+        Assert.Empty(_records.State.Running.OrphanedHomes);
     }
 
     [Fact]
     public void Stop_and_start_change_what_is_wanted_and_nothing_else()
     {
-        Ok(MakeRunning.Put(MakeRunning.Spec("core")));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
         Decide("place", "core", 0, "n1");
         var before = _records.Assigned("core", 0);
-        Ok(MakeRunning.Change("core", stopped: true));
+        Ok(ComponentCommandBuilder.Change("core", stopped: true));
         Assert.Single(Decide("start", "core", 0).Refused);
         Assert.Empty(Decide("stop", "core", 0).Refused);
         Assert.False(_records.Assigned("core", 0).Wanted);
-        Ok(MakeRunning.Change("core", stopped: false));
+        Ok(ComponentCommandBuilder.Change("core", stopped: false));
         Assert.Empty(Decide("start", "core", 0).Refused);
         var after = _records.Assigned("core", 0);
         Assert.Equal((before.Generation, before.Node, true), (after.Generation, after.Node, after.Wanted));
     }
 
     [Fact]
-    public void A_restart_raises_the_number_of_those_asked_for()
+    public void A_restart_raises_the_restart_index_of_the_requested_instances()
     {
-        Ok(MakeRunning.Put(MakeRunning.Spec("core", 2)));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 2)));
         Decide("place", "core", 0, "n1");
         Decide("place", "core", 1, "n2");
-        var index = Ok(MakeRunning.Change("core", restart: [1])).Index;
+        var index = Ok(ComponentCommandBuilder.Change("core", restart: [1])).Index;
         Assert.Equal((0L, index), (_records.Assigned("core", 0).Restart, _records.Assigned("core", 1).Restart));
-        index = Ok(MakeRunning.Change("core", restartAll: true)).Index;
+        index = Ok(ComponentCommandBuilder.Change("core", restartAll: true)).Index;
         Assert.All(_records.State.Running.Assignments.All, item => Assert.Equal(index, item.Restart));
-        Assert.Equal("conflict", _records.Apply(MakeRunning.Change("core", restart: [2])).Code);
-        Assert.Equal("not_found", _records.Apply(MakeRunning.Change("nothing", restartAll: true)).Code);
+        Assert.Equal("conflict", _records.Apply(ComponentCommandBuilder.Change("core", restart: [2])).Code);
+        Assert.Equal("not_found", _records.Apply(ComponentCommandBuilder.Change("nothing", restartAll: true)).Code);
     }
 
     [Fact]
-    public void A_status_counts_for_the_present_generation_and_node_only_and_is_told_once()
+    public void A_status_is_accepted_only_for_the_current_generation_and_node_and_makes_one_event()
     {
-        Ok(MakeRunning.Put(MakeRunning.Spec("core")));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
         Decide("place", "core", 0, "n1");
         var old = _records.Assigned("core", 0);
-        Assert.Empty(Ok(MakeRunning.Status("id1", old, "starting", homeMade: true)).Refused);
+        Assert.Empty(Ok(ComponentCommandBuilder.Status("id1", old, "starting", homeMade: true)).Refused);
         Assert.True(_records.Assigned("core", 0).HomeMade);
-        Assert.Empty(Ok(MakeRunning.Status("id1", old, "crash_loop", "exit code 1")).Refused);
+        Assert.Empty(Ok(ComponentCommandBuilder.Status("id1", old, "crash_loop", "exit code 1")).Refused);
         Assert.Equal("instance.status", _records.LastEvent.Kind);
         var events = _records.EventCount;
-        Assert.Empty(Ok(MakeRunning.Status("id1", old, "crash_loop", "exit code 1")).Refused);
+        Assert.Empty(Ok(ComponentCommandBuilder.Status("id1", old, "crash_loop", "exit code 1")).Refused);
         Assert.Equal(events, _records.EventCount);
 
-        Assert.Single(Ok(MakeRunning.Status("id2", old, "healthy")).Refused);
-        Assert.Single(Ok(MakeRunning.Status("id1", old, "splendid")).Refused);
+        Assert.Single(Ok(ComponentCommandBuilder.Status("id2", old, "healthy")).Refused);
+        Assert.Single(Ok(ComponentCommandBuilder.Status("id1", old, "splendid")).Refused);
         Decide("place", "core", 0, "n2");
-        Assert.Single(Ok(MakeRunning.Status("id1", old, "healthy")).Refused);
+        Assert.Single(Ok(ComponentCommandBuilder.Status("id1", old, "healthy")).Refused);
         Assert.Null(_records.State.Running.StatusOf(_records.Assigned("core", 0)));
         Assert.False(_records.Assigned("core", 0).HomeMade);
     }
 
     [Fact]
-    public void One_program_with_data_does_not_become_several_that_would_not_find_it()
+    public void A_component_with_data_cannot_be_split_into_parts_that_would_not_find_it()
     {
-        _records.Raised();
-        var parts = MakeRunning.Spec("core") with { Command = [], Parts = [new ComponentSpec { Name = "db", Count = 1, Command = ["/bin/db"] }] };
-        Ok(MakeRunning.Put(MakeRunning.Spec("core")));
+        _records.WithLatestVersion();
+        var withParts = ComponentCommandBuilder.Spec("core") with { Command = [], Parts = [new ComponentSpec { Name = "db", Count = 1, Command = ["/bin/db"] }] };
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
         Decide("place", "core", 0, "n1");
-        Ok(MakeRunning.Put(parts));
-        Ok(MakeRunning.Put(MakeRunning.Spec("core")));
-        Assert.Empty(Ok(MakeRunning.Status("id1", _records.Assigned("core", 0), "healthy", homeMade: true)).Refused);
+        Ok(ComponentCommandBuilder.Put(withParts));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
+        Assert.Empty(Ok(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "healthy", homeMade: true)).Refused);
 
-        var refused = _records.Apply(MakeRunning.Put(parts));
-        Assert.Equal("conflict", refused.Code);
-        Assert.Contains("would not find again", refused.Message, StringComparison.Ordinal);
-        Ok(MakeRunning.Put(parts with { Name = "other" }));
+        var rejection = _records.Apply(ComponentCommandBuilder.Put(withParts));
+        Assert.Equal("conflict", rejection.Code);
+        Assert.Contains("would not find again", rejection.Message, StringComparison.Ordinal);
+        Ok(ComponentCommandBuilder.Put(withParts with { Name = "other" }));
     }
 
     [Fact]
-    public void A_grace_is_kept_until_it_is_ended_and_goes_with_its_node()
+    public void A_grace_period_belongs_to_its_node_and_is_kept_until_it_is_cleared()
     {
-        Ok(MakeRunning.Grace("id2", 60_000));
+        Ok(ComponentCommandBuilder.Grace("id2", 60_000));
         Assert.Equal(60_000, _records.State.Running.Graces[new NodeId("id2")]);
-        Ok(MakeRunning.Grace("id2", 0));
+        Ok(ComponentCommandBuilder.Grace("id2", 0));
         Assert.Empty(_records.State.Running.Graces);
-        Assert.Equal("invalid", _records.Apply(MakeRunning.Grace("id2", -1)).Code);
-        Assert.Equal("invalid", _records.Apply(MakeRunning.Grace("id2", 3_600_001)).Code);
-        Assert.Equal("not_found", _records.Apply(MakeRunning.Grace("id9", 1)).Code);
+        Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Grace("id2", -1)).Code);
+        Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Grace("id2", 3_600_001)).Code);
+        Assert.Equal("not_found", _records.Apply(ComponentCommandBuilder.Grace("id9", 1)).Code);
     }
 
     [Fact]
     public void Many_decisions_do_not_outgrow_the_bound_of_events()
     {
         Ok(Make.Set("cluster", "pryvd.events.max_count", "100"));
-        Ok(MakeRunning.Put(MakeRunning.Spec("core", 500)));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 500)));
         for (var round = 0; round < 5; round++)
         {
-            var decisions = Enumerable.Range(0, 500).Select(ordinal => MakeRunning.Decision(_records, "place", "core", ordinal, "n1")).ToArray();
-            Assert.Empty(Ok(MakeRunning.Decide(decisions)).Refused);
+            var decisions = Enumerable.Range(0, 500).Select(ordinal => ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1")).ToArray();
+            Assert.Empty(Ok(ComponentCommandBuilder.Decide(decisions)).Refused);
         }
 
-        Ok(MakeRunning.Put(MakeRunning.Spec("other")));
+        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("other")));
         Assert.InRange(_records.EventCount, 100, 600);
     }
 
     private CommandReply Decide(string action, string component, int ordinal, string node = "") =>
-        Ok(MakeRunning.Decide(MakeRunning.Decision(_records, action, component, ordinal, node)));
+        Ok(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, action, component, ordinal, node)));
 
     private CommandReply Ok(CommandEnvelope command)
     {

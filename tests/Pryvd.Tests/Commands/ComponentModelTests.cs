@@ -21,12 +21,12 @@ public sealed class ComponentModelTests
 
     [Fact]
     public void Components_assignments_and_statuses_are_as_in_the_model() =>
-        Prop.ForAll(Steps, Follow).Check(Config.QuickThrowOnFailure.WithMaxTest(300).WithEndSize(80));
+        Prop.ForAll(Steps, RunSteps).Check(Config.QuickThrowOnFailure.WithMaxTest(300).WithEndSize(80));
 
-    private static void Follow(byte[][] steps)
+    private static void RunSteps(byte[][] steps)
     {
-        var records = MakeRunning.Cluster();
-        var model = new Dictionary<string, Item>();
+        var records = ComponentCommandBuilder.Cluster();
+        var model = new Dictionary<string, ModelComponent>();
         foreach (var step in steps)
         {
             var name = "c" + (step[1] % Names);
@@ -37,7 +37,7 @@ public sealed class ComponentModelTests
                 case 2: Stop(records, model, name, step[3] % 2 == 0); break;
                 case 3: Delete(records, model, name); break;
                 case 4: Restart(records, model, name); break;
-                case < 7: Say(records, model, name, step); break;
+                case < 7: ReportStatus(records, model, name, step); break;
                 default: Decide(records, model, name, step, stale); break;
             }
 
@@ -45,10 +45,10 @@ public sealed class ComponentModelTests
         }
     }
 
-    private static void Put(MemoryRecords records, Dictionary<string, Item> model, string name, byte[] step)
+    private static void Put(MemoryRecords records, Dictionary<string, ModelComponent> model, string name, byte[] step)
     {
         var (count, priority) = (step[2] % (Ordinals + 1), step[3] % 3);
-        var reply = records.Apply(MakeRunning.Put(MakeRunning.Spec(name, count) with { Priority = priority }));
+        var reply = records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec(name, count) with { Priority = priority }));
         var item = model.GetValueOrDefault(name);
         if (item is { Deleting: true })
         {
@@ -56,18 +56,18 @@ public sealed class ComponentModelTests
             return;
         }
 
-        item ??= model[name] = new Item { Spec = (-1, -1) };
-        if (item.IsGone || item.Spec != (count, priority))
+        item ??= model[name] = new ModelComponent { Spec = (-1, -1) };
+        if (item.IsRemoved || item.Spec != (count, priority))
         {
-            model[name] = item = item with { Spec = (count, priority), Version = item.Version + 1, IsGone = false };
+            model[name] = item = item with { Spec = (count, priority), Version = item.Version + 1, IsRemoved = false };
         }
 
         Assert.Equal(("ok", item.Version), (reply.Code, reply.Versions.Single()));
     }
 
-    private static void Stop(MemoryRecords records, Dictionary<string, Item> model, string name, bool stopped)
+    private static void Stop(MemoryRecords records, Dictionary<string, ModelComponent> model, string name, bool stopped)
     {
-        var reply = records.Apply(MakeRunning.Change(name, stopped));
+        var reply = records.Apply(ComponentCommandBuilder.Change(name, stopped));
         var item = Found(model, name);
         var expected = item switch
         {
@@ -82,20 +82,20 @@ public sealed class ComponentModelTests
         }
     }
 
-    private static void Delete(MemoryRecords records, Dictionary<string, Item> model, string name)
+    private static void Delete(MemoryRecords records, Dictionary<string, ModelComponent> model, string name)
     {
-        var reply = records.Apply(MakeRunning.Delete(name));
+        var reply = records.Apply(ComponentCommandBuilder.Delete(name));
         var item = Found(model, name);
         Assert.Equal(item is null ? "not_found" : "ok", reply.Code);
         if (item is not null)
         {
-            model[name] = item.Instances.Count == 0 ? item.Gone() : item with { Deleting = true };
+            model[name] = item.Instances.Count == 0 ? item.AsRemoved() : item with { Deleting = true };
         }
     }
 
-    private static void Restart(MemoryRecords records, Dictionary<string, Item> model, string name)
+    private static void Restart(MemoryRecords records, Dictionary<string, ModelComponent> model, string name)
     {
-        var reply = records.Apply(MakeRunning.Change(name, restartAll: true));
+        var reply = records.Apply(ComponentCommandBuilder.Change(name, restartAll: true));
         if (reply.Code == "ok")
         {
             foreach (var instance in model[name].Instances.Values.Where(instance => instance.Wanted))
@@ -105,103 +105,103 @@ public sealed class ComponentModelTests
         }
     }
 
-    private static void Say(MemoryRecords records, Dictionary<string, Item> model, string name, byte[] step)
+    private static void ReportStatus(MemoryRecords records, Dictionary<string, ModelComponent> model, string name, byte[] step)
     {
         var ordinal = step[2] % Ordinals;
         var node = "id" + (1 + (step[3] % 3));
-        var held = Found(model, name)?.Instances.GetValueOrDefault(ordinal);
-        var generation = step[4] < 8 && held is not null ? held.Generation : 3;
+        var assignment = Found(model, name)?.Instances.GetValueOrDefault(ordinal);
+        var generation = step[4] < 8 && assignment is not null ? assignment.Generation : 3;
         var state = step[3] % 2 == 0 ? "healthy" : "starting";
         var record = new StatusRecord { Component = name, Ordinal = ordinal, Generation = generation, State = state, HomeMade = step[4] == 5 };
         var before = records.EventCount;
-        var reply = records.Apply(MakeRunning.Status(node, record));
-        var isValid = held is not null && held.Node == node && held.Generation == generation;
+        var reply = records.Apply(ComponentCommandBuilder.Status(node, record));
+        var isValid = assignment is not null && assignment.Node == node && assignment.Generation == generation;
         Assert.Equal(isValid ? 0 : 1, reply.Refused.Count);
         if (isValid)
         {
-            var told = (held!.State != state ? 1 : 0) + (record.HomeMade && !held.HomeMade ? 1 : 0);
-            Assert.Equal(before + told, records.EventCount);
-            (held.State, held.HomeMade) = (state, held.HomeMade || record.HomeMade);
+            var newEvents = (assignment!.State != state ? 1 : 0) + (record.HomeMade && !assignment.HomeMade ? 1 : 0);
+            Assert.Equal(before + newEvents, records.EventCount);
+            (assignment.State, assignment.HomeMade) = (state, assignment.HomeMade || record.HomeMade);
         }
     }
 
-    private static void Decide(MemoryRecords records, Dictionary<string, Item> model, string name, byte[] step, bool stale)
+    private static void Decide(MemoryRecords records, Dictionary<string, ModelComponent> model, string name, byte[] step, bool stale)
     {
         var ordinal = step[2] % Ordinals;
         var node = 1 + (step[3] % 3);
         var action = step[0] switch { 7 or 8 => "place", 9 => "update", 10 => step[3] % 2 == 0 ? "stop" : "start", _ => "remove" };
-        var decision = MakeRunning.Decision(records, action, name, ordinal, action == "place" ? "n" + node : "");
+        var decision = ComponentCommandBuilder.Decision(records, action, name, ordinal, action == "place" ? "n" + node : "");
         decision.AssignmentChanged += stale ? 1 : 0;
-        var reply = records.Apply(MakeRunning.Decide(decision));
+        var reply = records.Apply(ComponentCommandBuilder.Decide(decision));
         var item = Found(model, name);
-        var held = item?.Instances.GetValueOrDefault(ordinal);
-        var holds = !stale && item is not null && action switch
+        var assignment = item?.Instances.GetValueOrDefault(ordinal);
+        var isAccepted = !stale && item is not null && action switch
         {
             "place" => item is { Stopped: false, Deleting: false } && ordinal < item.Spec.Count,
-            "update" => held is not null && !item.Deleting && ordinal < item.Spec.Count && held.Version < item.Version,
-            "start" => held is { Wanted: false } && item is { Stopped: false, Deleting: false } && ordinal < item.Spec.Count,
-            "stop" => held is { Wanted: true },
-            _ => held is not null,
+            "update" => assignment is not null && !item.Deleting && ordinal < item.Spec.Count && assignment.Version < item.Version,
+            "start" => assignment is { Wanted: false } && item is { Stopped: false, Deleting: false } && ordinal < item.Spec.Count,
+            "stop" => assignment is { Wanted: true },
+            _ => assignment is not null,
         };
-        Assert.True(reply.Refused.Count == (holds ? 0 : 1), $"{action} {name}/{ordinal}: {reply}");
-        if (holds)
+        Assert.True(reply.Refused.Count == (isAccepted ? 0 : 1), $"{action} {name}/{ordinal}: {reply}");
+        if (isAccepted)
         {
-            Carry(model, name, ordinal, action, "id" + node, reply.Index);
+            ApplyToModel(model, name, ordinal, action, "id" + node, reply.Index);
         }
     }
 
-    private static void Carry(Dictionary<string, Item> model, string name, int ordinal, string action, string node, long index)
+    private static void ApplyToModel(Dictionary<string, ModelComponent> model, string name, int ordinal, string action, string node, long index)
     {
         var item = model[name];
-        var held = item.Instances.GetValueOrDefault(ordinal);
+        var assignment = item.Instances.GetValueOrDefault(ordinal);
         switch (action)
         {
             case "place":
-                var keepsHome = held is { HomeMade: true } && held.Node == node;
-                item.Instances[ordinal] = new Held { Node = node, Generation = index, Version = item.Version, Wanted = true, HomeMade = keepsHome };
+                var keepsHome = assignment is { HomeMade: true } && assignment.Node == node;
+                item.Instances[ordinal] = new ModelAssignment { Node = node, Generation = index, Version = item.Version, Wanted = true, HomeMade = keepsHome };
                 break;
             case "update":
-                held!.Version = item.Version;
+                assignment!.Version = item.Version;
                 break;
             case "stop" or "start":
-                held!.Wanted = action == "start";
+                assignment!.Wanted = action == "start";
                 break;
             default:
                 item.Instances.Remove(ordinal);
-                model[name] = item is { Deleting: true, Instances.Count: 0 } ? item.Gone() : item;
+                model[name] = item is { Deleting: true, Instances.Count: 0 } ? item.AsRemoved() : item;
                 break;
         }
     }
 
-    private static Item? Found(Dictionary<string, Item> model, string name) => model.GetValueOrDefault(name) is { IsGone: false } item ? item : null;
+    private static ModelComponent? Found(Dictionary<string, ModelComponent> model, string name) => model.GetValueOrDefault(name) is { IsRemoved: false } item ? item : null;
 
-    private static void Compare(MemoryRecords records, Dictionary<string, Item> model)
+    private static void Compare(MemoryRecords records, Dictionary<string, ModelComponent> model)
     {
         var running = records.State.Running;
-        var living = model.Where(item => !item.Value.IsGone).OrderBy(item => item.Key, StringComparer.Ordinal).ToList();
+        var active = model.Where(item => !item.Value.IsRemoved).OrderBy(item => item.Key, StringComparer.Ordinal).ToList();
         Assert.Equal(
-            living.Select(item => (item.Key, item.Value.Version, item.Value.Spec.Count, item.Value.Stopped, item.Value.Deleting)),
+            active.Select(item => (item.Key, item.Value.Version, item.Value.Spec.Count, item.Value.Stopped, item.Value.Deleting)),
             running.Components.Values.Select(item => (item.Name, item.Version, item.Spec.Count, item.Stopped, item.Deleting)));
         Assert.Equal(
-            living.SelectMany(item => item.Value.Instances.OrderBy(held => held.Key).Select(held => Text(item.Key, held.Key, held.Value))),
+            active.SelectMany(item => item.Value.Instances.OrderBy(assignment => assignment.Key).Select(assignment => Text(item.Key, assignment.Key, assignment.Value))),
             running.Assignments.All.Select(item => Text(item, running)));
         Assert.Equal(running.Assignments.Count, running.Assignments.All.Count());
-        Assert.Equal(running.Assignments.Count, records.State.Nodes.Living.Sum(node => running.Assignments.On(node.Id).Count()));
+        Assert.Equal(running.Assignments.Count, records.State.Nodes.Active.Sum(node => running.Assignments.On(node.Id).Count()));
 
         // An older spec is kept exactly as long as an assignment uses it.
         var older = running.Assignments.All.Where(item => item.SpecVersion != running.Components[item.Instance.Component].Version)
             .Select(item => SpecRow.Key(item.Instance.Component, item.SpecVersion)).Distinct().Order(StringComparer.Ordinal);
         Assert.Equal(older, records.Rows[Tables.Specs].Keys);
-        Assert.Equal(model.Where(item => item.Value.IsGone).Select(item => item.Key).Order(StringComparer.Ordinal), running.Deleted.Keys);
+        Assert.Equal(model.Where(item => item.Value.IsRemoved).Select(item => item.Key).Order(StringComparer.Ordinal), running.Deleted.Keys);
     }
 
-    private static string Text(string name, int ordinal, Held held) =>
-        $"{name}/{ordinal} {held.Node} {held.Generation} v{held.Version} {held.Wanted} {held.HomeMade} {held.Restart} {held.State}";
+    private static string Text(string name, int ordinal, ModelAssignment assignment) =>
+        $"{name}/{ordinal} {assignment.Node} {assignment.Generation} v{assignment.Version} {assignment.Wanted} {assignment.HomeMade} {assignment.Restart} {assignment.State}";
 
     private static string Text(Assignment item, ComponentTables running) =>
         $"{item.Instance} {item.Node} {item.Generation} v{item.SpecVersion} {item.Wanted} {item.HomeMade} {item.Restart} {running.StatusOf(item)?.State.Word() ?? ""}";
 
-    private sealed record Item
+    private sealed record ModelComponent
     {
         public (int Count, int Priority) Spec { get; init; }
 
@@ -211,14 +211,14 @@ public sealed class ComponentModelTests
 
         public bool Deleting { get; init; }
 
-        public bool IsGone { get; init; }
+        public bool IsRemoved { get; init; }
 
-        public Dictionary<int, Held> Instances { get; init; } = [];
+        public Dictionary<int, ModelAssignment> Instances { get; init; } = [];
 
-        public Item Gone() => new() { Version = Version, IsGone = true, Spec = Spec };
+        public ModelComponent AsRemoved() => new() { Version = Version, IsRemoved = true, Spec = Spec };
     }
 
-    private sealed class Held
+    private sealed class ModelAssignment
     {
         public required string Node { get; init; }
 

@@ -17,16 +17,16 @@ public sealed class DataHistoryTests
 {
     private const long LaterMs = Make.StartMs + 60_000;
     private static readonly InstanceId Db = new("db", 0);
-    private static readonly ComponentSpec Spec = MakeRunning.Spec("db") with { Home = HomePolicy.Standby };
+    private static readonly ComponentSpec Spec = ComponentCommandBuilder.Spec("db") with { Home = HomePolicy.Standby };
 
-    private readonly MemoryRecords _records = MakeRunning.Cluster(4).Raised();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster(4).WithLatestVersion();
 
     /// <summary>The home is on n1 and the standby on n2.</summary>
     public DataHistoryTests()
     {
-        Apply(MakeRunning.Put(Spec));
+        Apply(ComponentCommandBuilder.Put(Spec));
         Decide("place", "n1");
-        Apply(MakeRunning.Status("id1", Held, "healthy", homeMade: true));
+        Apply(ComponentCommandBuilder.Status("id1", Held, "healthy", homeMade: true));
         Decide("standby", "n2");
     }
 
@@ -43,10 +43,10 @@ public sealed class DataHistoryTests
         Decide(JobDecision.Replace);
         Kill("n1");
 
-        Assert.Empty(Failovers.Due(State, _ => TimeSpan.FromHours(1), _ => before, State.TimeMs));
-        Assert.Single(Failovers.Due(State, _ => TimeSpan.FromHours(1), _ => CurrentCopy, State.TimeMs));
-        Assert.Equal(JobState.Failed, JobRules.Start(Failovers.Of(Held), Input(before)).Job.State);
-        Assert.Equal(JobState.Running, JobRules.Start(FailoverJob.Of(Db, machineOff: true), Input(before)).Job.State);
+        Assert.Empty(AutomaticFailovers.Due(State, _ => TimeSpan.FromHours(1), _ => before, State.TimeMs));
+        Assert.Single(AutomaticFailovers.Due(State, _ => TimeSpan.FromHours(1), _ => CurrentCopy, State.TimeMs));
+        Assert.Equal(JobState.Failed, JobRules.Start(AutomaticFailovers.CreateJob(Held), Input(before)).Job.State);
+        Assert.Equal(JobState.Running, JobRules.Start(FailoverJob.Create(Db, machineOff: true), Input(before)).Job.State);
     }
 
     [Theory]
@@ -57,7 +57,7 @@ public sealed class DataHistoryTests
     {
         Kill("n1");
         var copy = CurrentCopy;
-        var job = JobRules.Start(Failovers.Of(Held), Input(copy)).Job;
+        var job = JobRules.Start(AutomaticFailovers.CreateJob(Held), Input(copy)).Job;
         Assert.Equal(("take", JobState.Running), (job.Step, job.State));
         switch (change)
         {
@@ -65,7 +65,7 @@ public sealed class DataHistoryTests
                 Decide(JobDecision.Replace);
                 break;
             case "scaled down":
-                Apply(MakeRunning.Put(Spec with { Count = 0 }));
+                Apply(ComponentCommandBuilder.Put(Spec with { Count = 0 }));
                 break;
             default:
                 Kill("n2");
@@ -79,7 +79,7 @@ public sealed class DataHistoryTests
     public void A_restore_starts_a_new_lineage_before_the_instance_starts()
     {
         var work = new JobWork { Id = "w", Node = Held.Node, Action = JobWork.Put };
-        var job = RestoreJob.Of([Db], "0123456789abcdef", isTest: false) with { Step = "put", Work = work };
+        var job = RestoreJob.Create([Db], "0123456789abcdef", isTest: false) with { Step = "put", Work = work };
         var change = JobRules.Next(job, Input(null) with { ResultOf = _ => new WorkResult("w", WorkState.Done, "") })!;
         Assert.Contains(change.Instances, decision => decision.Action == JobDecision.Replace);
     }
@@ -97,7 +97,7 @@ public sealed class DataHistoryTests
     [Fact]
     public void A_drain_waits_until_the_successor_has_a_complete_standby()
     {
-        var job = JobRules.Start(DrainJob.Of(State.Nodes.Find("n2")!), Input(null)).Job;
+        var job = JobRules.Start(DrainJob.Create(State.Nodes.Find("n2")!), Input(null)).Job;
         Drain("n2");
         Decide("standby", "n3");
         job = JobRules.Next(job, Input(null))!.Job;
@@ -119,10 +119,10 @@ public sealed class DataHistoryTests
         Assert.Equal(StandbyVerdict.Allowed, CopyPolicy.MayStartFromStandby(State, Held, copy, State.TimeMs));
 
         Decide("stop");
-        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(new JobChange(Failovers.Of(Held), []))));
+        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(AutomaticFailovers.CreateJob(Held), []))));
         var job = State.Jobs.Values.Single();
-        var move = Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(new JobChange(job, [])));
-        move.PutJob.Decisions.Add(MakeRunning.Decision(_records, JobDecision.Move, "db", 0, "n2"));
+        var move = Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, [])));
+        move.PutJob.Decisions.Add(ComponentCommandBuilder.Decision(_records, JobDecision.Move, "db", 0, "n2"));
         Apply(move);
         Assert.Equal((new NodeId("id2"), null, DataHistory.None), (Held.Node, Held.Standby, Held.History));
     }
@@ -186,8 +186,8 @@ public sealed class DataHistoryTests
         Decide(JobDecision.Replace);
         var copy = CurrentCopy;
         Remove();
-        var left = State.Running.LeftHomes[Db];
-        Assert.Equal(left, LeftHomeRow.Read("db/0", System.Text.Encoding.UTF8.GetString(LeftHomeRow.Write(left))));
+        var left = State.Running.OrphanedHomes[Db];
+        Assert.Equal(left, OrphanedHomeRow.Read("db/0", System.Text.Encoding.UTF8.GetString(OrphanedHomeRow.Write(left))));
 
         PlaceAgain(node);
         Assert.Equal((true, new NodeId("id2")), (Held.HomeMade, Held.Standby));
@@ -210,7 +210,7 @@ public sealed class DataHistoryTests
     public void An_older_disk_does_not_bring_replaced_data_back()
     {
         Decide("standby");
-        Apply(MakeRunning.Decide(MakeRunning.Decision(_records, JobDecision.Replace, "db", 0)).At(LaterMs));
+        Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, JobDecision.Replace, "db", 0)).At(LaterMs));
         RecordOldDisk(LaterMs + 5_000);
         Assert.Equal(0, Held.HomeFrom);
 
@@ -245,7 +245,7 @@ public sealed class DataHistoryTests
         Assert.True(reply is { Code: "ok", Refused.Count: 0 }, reply.ToString());
     }
 
-    private void Decide(string action, string node = "") => Apply(MakeRunning.Decide(MakeRunning.Decision(_records, action, "db", 0, node)));
+    private void Decide(string action, string node = "") => Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, action, "db", 0, node)));
 
     private void HandOver(string node)
     {
@@ -264,13 +264,13 @@ public sealed class DataHistoryTests
 
     private void Remove()
     {
-        Apply(MakeRunning.Put(Spec with { Count = 0 }));
+        Apply(ComponentCommandBuilder.Put(Spec with { Count = 0 }));
         Decide("remove");
     }
 
     private void PlaceAgain(string node)
     {
-        Apply(MakeRunning.Put(Spec));
+        Apply(ComponentCommandBuilder.Put(Spec));
         Decide("place", node);
     }
 

@@ -10,69 +10,69 @@ public sealed class DeletionTests
     private const long HourMs = 3_600_000;
     private const long WeekMs = 7 * 24 * HourMs;
 
-    private readonly MemoryRecords _records = MakeRunning.Cluster().Raised();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster().WithLatestVersion();
 
     private ComponentTables Running => _records.State.Running;
 
     [Fact]
-    public void What_was_deleted_comes_back_as_its_last_version_and_goes_on_counting()
+    public void A_deleted_component_is_restored_with_its_last_spec_and_continues_its_version_numbers()
     {
         Put(1);
         Put(2);
-        Assert.Equal("ok", _records.Apply(MakeRunning.Change("core", stopped: true)).Code);
+        Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Change("core", stopped: true)).Code);
         Delete("expires");
         Assert.False(Running.Components.ContainsKey("core"));
-        Assert.Equal((LeftData.Expires, _records.State.TimeMs + WeekMs), (Running.Deleted["core"].LeftData, Running.Deleted["core"].EndsMs));
+        Assert.Equal((DataRetention.Expires, _records.State.TimeMs + WeekMs), (Running.Deleted["core"].DataRetention, Running.Deleted["core"].ExpiresMs));
         RequireSameOnDisk();
 
-        Back();
-        var back = Running.Components["core"];
-        Assert.Equal((3, 2, true, 0), (back.Version, back.Spec.Count, back.Stopped, back.EmptyFrom));
-        Assert.Equal([1, 2, 3], Running.Versions.Of("core").Select(item => item.Version));
+        Restore();
+        var restored = Running.Components["core"];
+        Assert.Equal((3, 2, true, 0), (restored.Version, restored.Spec.Count, restored.Stopped, restored.EmptyFrom));
+        Assert.Equal([1, 2, 3], Running.Versions.ForComponent("core").Select(item => item.Version));
         Assert.Empty(Running.Deleted);
     }
 
     [Fact]
-    public void What_is_still_being_deleted_is_taken_back_at_once()
+    public void A_deletion_in_progress_is_undone_at_once()
     {
         Put(1);
-        Assert.Equal("ok", _records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "core", 0, "n1"))).Code);
+        Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1"))).Code);
         Delete("expires");
         Assert.True(Running.Components["core"].Deleting);
-        Assert.NotEqual("ok", _records.Apply(MakeRunning.Put(MakeRunning.Spec("core"))).Code);
+        Assert.NotEqual("ok", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core"))).Code);
 
-        Back();
-        Assert.Equal((false, 2, LeftData.Stays), (Running.Components["core"].Deleting, Running.Components["core"].Version, Running.Components["core"].LeftData));
+        Restore();
+        Assert.Equal((false, 2, DataRetention.Stays), (Running.Components["core"].Deleting, Running.Components["core"].Version, Running.Components["core"].DataRetention));
         Assert.Equal(1, Running.Assignments.Count);
     }
 
     /// <summary>A node that returns later uses that marker to decide which of its data to delete.</summary>
     [Fact]
-    public void What_is_purged_is_forgotten_but_for_the_moment_up_to_which_data_is_none()
+    public void A_purge_keeps_only_the_marker_before_which_data_is_invalid()
     {
         Put(1);
         Delete("expires");
         Assert.Equal("conflict", _records.Apply(Command("purged", ifVersion: 7)).Code);
         Delete("purged");
         var purged = Running.Deleted["core"];
-        Assert.Equal((LeftData.Purged, 0), (purged.LeftData, purged.EndsMs));
-        Assert.Empty(Running.Versions.Of("core"));
+        Assert.Equal((DataRetention.Purged, 0), (purged.DataRetention, purged.ExpiresMs));
+        Assert.Empty(Running.Versions.ForComponent("core"));
         RequireSameOnDisk();
 
         Put(1);
         Assert.Equal((2, purged.EmptyFrom), (Running.Components["core"].Version, Running.EmptyFrom("core")));
         Delete("expires");
-        Assert.Equal((LeftData.Expires, purged.EmptyFrom), (Running.Deleted["core"].LeftData, Running.EmptyFrom("core")));
+        Assert.Equal((DataRetention.Expires, purged.EmptyFrom), (Running.Deleted["core"].DataRetention, Running.EmptyFrom("core")));
         RequireSameOnDisk();
     }
 
     /// <summary>Clients of version 0.3 were promised that no data is deleted.</summary>
     [Fact]
-    public void Who_says_nothing_of_the_data_leaves_it_for_good()
+    public void A_delete_without_a_data_option_keeps_the_data_permanently()
     {
         Put(1);
-        Assert.Equal("ok", _records.Apply(MakeRunning.Delete("core")).Code);
-        Assert.Equal((LeftData.Stays, 0, 0), (Running.Deleted["core"].LeftData, Running.Deleted["core"].EndsMs, Running.EmptyFrom("core")));
+        Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Delete("core")).Code);
+        Assert.Equal((DataRetention.Stays, 0, 0), (Running.Deleted["core"].DataRetention, Running.Deleted["core"].ExpiresMs, Running.EmptyFrom("core")));
     }
 
     /// <summary>
@@ -80,59 +80,59 @@ public sealed class DeletionTests
     /// wrong time server must not expire anything either.
     /// </summary>
     [Fact]
-    public void Its_time_goes_on_only_while_the_cluster_runs()
+    public void The_retention_period_elapses_only_while_the_cluster_runs()
     {
         Put(1);
         Delete("expires");
-        Pass(HourMs);
-        Pass(2 * WeekMs);
-        Assert.Equal(WeekMs - HourMs, Running.Deleted["core"].EndsMs - _records.State.TimeMs);
+        AdvanceTime(HourMs);
+        AdvanceTime(2 * WeekMs);
+        Assert.Equal(WeekMs - HourMs, Running.Deleted["core"].ExpiresMs - _records.State.TimeMs);
         RequireSameOnDisk();
 
         Assert.Equal("ok", _records.Apply(Make.Envelope(envelope => envelope.SetTimeBack = new SetTimeBack { TimeMs = _records.State.TimeMs - WeekMs })).Code);
-        Assert.Equal(WeekMs - HourMs, Running.Deleted["core"].EndsMs - _records.State.TimeMs);
+        Assert.Equal(WeekMs - HourMs, Running.Deleted["core"].ExpiresMs - _records.State.TimeMs);
     }
 
     /// <summary>The first command after downtime may be a client's retry.</summary>
     [Fact]
-    public void No_time_passes_with_a_request_that_is_repeated()
+    public void A_retried_request_does_not_consume_the_retention_period()
     {
         Put(1);
-        var asked = Command("expires").With(Make.RequestId(1), _records.Applied.Value);
-        Assert.Equal("ok", _records.Apply(asked).Code);
+        var request = Command("expires").With(Make.RequestId(1), _records.Applied.Value);
+        Assert.Equal("ok", _records.Apply(request).Code);
         var before = _records.State.TimeMs;
-        Assert.Equal("ok", _records.Apply(asked.Clone().At(before + (2 * WeekMs))).Code);
-        Pass(before + (2 * WeekMs) + 1 - _records.State.TimeMs);
-        Assert.Equal(WeekMs, Running.Deleted["core"].EndsMs - _records.State.TimeMs);
+        Assert.Equal("ok", _records.Apply(request.Clone().At(before + (2 * WeekMs))).Code);
+        AdvanceTime(before + (2 * WeekMs) + 1 - _records.State.TimeMs);
+        Assert.Equal(WeekMs, Running.Deleted["core"].ExpiresMs - _records.State.TimeMs);
     }
 
     /// <summary>The recovered state may predate the restore of the component, whose current data would then be deleted.</summary>
     [Fact]
-    public void Nothing_ends_by_itself_that_a_recovered_state_has_as_deleted()
+    public void Deleted_components_in_a_recovered_state_do_not_expire()
     {
         Put(1);
         Delete("expires");
         Assert.Equal("ok", _records.Apply(Make.Envelope(envelope => envelope.BeginEpoch = new BeginEpoch { Epoch = 2 })).Code);
-        Assert.Equal((LeftData.Stays, 0), (Running.Deleted["core"].LeftData, Running.Deleted["core"].EndsMs));
-        Back();
+        Assert.Equal((DataRetention.Stays, 0), (Running.Deleted["core"].DataRetention, Running.Deleted["core"].ExpiresMs));
+        Restore();
     }
 
-    private void Pass(long byMs) => Assert.Equal("ok", _records.Apply(Make.Envelope(envelope => envelope.PassTime = new PassTime()).At(_records.State.TimeMs + byMs)).Code);
+    private void AdvanceTime(long byMs) => Assert.Equal("ok", _records.Apply(Make.Envelope(envelope => envelope.PassTime = new PassTime()).At(_records.State.TimeMs + byMs)).Code);
 
-    private void Put(int count) => Assert.Equal("ok", _records.Apply(MakeRunning.Put(MakeRunning.Spec("core", count))).Code);
+    private void Put(int count) => Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count))).Code);
 
     private void Delete(string data) => Assert.Equal("ok", _records.Apply(Command(data)).Code);
 
     private static CommandEnvelope Command(string data, long? ifVersion = null)
     {
-        var envelope = MakeRunning.Delete("core", ifVersion);
+        var envelope = ComponentCommandBuilder.Delete("core", ifVersion);
         envelope.DeleteComponent.Data = data;
         return envelope;
     }
 
-    private void Back()
+    private void Restore()
     {
-        var envelope = MakeRunning.Put("core", Running.Versions.Of("core")[^1].SpecJson);
+        var envelope = ComponentCommandBuilder.Put("core", Running.Versions.ForComponent("core")[^1].SpecJson);
         envelope.PutComponent.Writes[0].Returns = true;
         Assert.Equal("ok", _records.Apply(envelope).Code);
     }

@@ -9,9 +9,9 @@ public sealed class EventSubjectTests
 {
     private static readonly Gen<string> Name = Gen.Elements("a", "ab", "cluster", "var");
 
-    private static readonly Gen<VarScope> Scope = Gen.OneOf(Gen.Constant(VarScope.Cluster), Name.Select(VarScope.OfGroup), Name.Select(VarScope.OfNode));
+    private static readonly Gen<VarScope> Scope = Gen.OneOf(Gen.Constant(VarScope.Cluster), Name.Select(VarScope.ForGroup), Name.Select(VarScope.ForNode));
 
-    private static readonly Arbitrary<(VarName Name, string Prefix)> Asked = (
+    private static readonly Arbitrary<(VarName Name, string Prefix)> Queries = (
         from scope in Scope
         from key in Name
         let name = new VarName(scope, key)
@@ -21,13 +21,13 @@ public sealed class EventSubjectTests
         select (name, text[..length])).ToArbitrary();
 
     [Fact]
-    public void A_variables_subject_begins_as_its_text_does() => Prop.ForAll(Asked, asked =>
+    public void A_variables_subject_begins_as_its_text_does() => Prop.ForAll(Queries, query =>
     {
-        var text = $"var/{asked.Name.Scope}/{asked.Name.Key}";
-        var subject = new EventSubject(asked.Name);
+        var text = $"var/{query.Name.Scope}/{query.Name.Key}";
+        var subject = new EventSubject(query.Name);
         Assert.Equal(text, subject.ToString());
-        Assert.Equal(text.StartsWith(asked.Prefix, StringComparison.Ordinal), subject.StartsWith(asked.Prefix));
-        Assert.Equal(text.StartsWith(asked.Prefix, StringComparison.Ordinal), new EventSubject(text).StartsWith(asked.Prefix));
+        Assert.Equal(text.StartsWith(query.Prefix, StringComparison.Ordinal), subject.StartsWith(query.Prefix));
+        Assert.Equal(text.StartsWith(query.Prefix, StringComparison.Ordinal), new EventSubject(text).StartsWith(query.Prefix));
         Assert.Equal(new EventSubject(text), subject);
     }).QuickCheckThrowOnFailure();
 }

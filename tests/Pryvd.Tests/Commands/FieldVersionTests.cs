@@ -14,7 +14,7 @@ public sealed class FieldVersionTests
 
     /// <summary>Older nodes would ignore a field without a version annotation, and their rows would diverge.</summary>
     [Fact]
-    public void What_a_release_had_stays_and_what_it_did_not_have_is_marked_with_the_present_version()
+    public void Released_fields_stay_and_new_fields_are_annotated_with_the_current_version()
     {
         var fields = Messages(CommandEnvelope.Descriptor).SelectMany(message => message.Fields.InFieldNumberOrder()).ToDictionary(Line, SinceOf);
         if (Environment.GetEnvironmentVariable("PRYVD_WRITE_RELEASED") is not null)
@@ -30,12 +30,12 @@ public sealed class FieldVersionTests
     [Fact]
     public void A_command_needs_the_version_of_its_newest_part()
     {
-        Assert.Equal(1u, CommandVersions.Of(new CommandEnvelope { ChangeComponent = new ChangeComponent { Name = "a", Stopped = true } }));
-        Assert.Equal(2u, CommandVersions.Of(new CommandEnvelope { ChangeComponent = new ChangeComponent { Name = "a", Paused = false } }));
-        Assert.Equal(1u, CommandVersions.Of(Decide("place")));
-        Assert.Equal(2u, CommandVersions.Of(Decide("place", "restart")));
-        Assert.Equal(2u, CommandVersions.Of(new CommandEnvelope { PutJob = new PutJob { Decisions = { new Decision { Action = "move" } } } }));
-        Assert.Equal(CommandVersions.Known, CommandVersions.Of(Decide("what a later release does")));
+        Assert.Equal(1u, CommandVersions.RequiredBy(new CommandEnvelope { ChangeComponent = new ChangeComponent { Name = "a", Stopped = true } }));
+        Assert.Equal(2u, CommandVersions.RequiredBy(new CommandEnvelope { ChangeComponent = new ChangeComponent { Name = "a", Paused = false } }));
+        Assert.Equal(1u, CommandVersions.RequiredBy(Decide("place")));
+        Assert.Equal(2u, CommandVersions.RequiredBy(Decide("place", "restart")));
+        Assert.Equal(2u, CommandVersions.RequiredBy(new CommandEnvelope { PutJob = new PutJob { Decisions = { new Decision { Action = "move" } } } }));
+        Assert.Equal(CommandVersions.Known, CommandVersions.RequiredBy(Decide("what a later release does")));
     }
 
     [Theory]
@@ -51,7 +51,7 @@ public sealed class FieldVersionTests
     [InlineData("""{"name":"a","update":{"rollback_data":true},"container":{"dns_search":["a"]}}""", 4)]
     [InlineData("""{"name":"a","container":{"a_new_one":["a"]}}""", 9)]
     [InlineData("no json", 1)]
-    public void A_spec_needs_the_version_of_its_newest_key_or_choice(string json, uint version) => Assert.Equal(version, SpecVersions.Of(json, newest: 9));
+    public void A_spec_needs_the_version_of_its_newest_key_or_choice(string json, uint version) => Assert.Equal(version, SpecVersions.RequiredVersion(json, newest: 9));
 
     private static CommandEnvelope Decide(params string[] actions) =>
         new() { Decide = new Decide { Decisions = { actions.Select(action => new Decision { Action = action }) } } };

@@ -26,7 +26,7 @@ public sealed class FormatTests
     [InlineData("node/a b")]
     [InlineData("node/ä")]
     [InlineData("rack/1")]
-    public void What_is_no_scope_is_refused(string text) => Assert.False(VarScope.TryParse(text, out _));
+    public void An_invalid_scope_is_rejected(string text) => Assert.False(VarScope.TryParse(text, out _));
 
     [Fact]
     public void Names_and_keys_have_their_bounds()
@@ -67,7 +67,7 @@ public sealed class FormatTests
     [InlineData("1:-2:3")]
     [InlineData("1: 2:3")]
     [InlineData("1:2:99999999999")]
-    public void What_is_no_position_is_refused(string text) => Assert.False(EventPosition.TryParse(text, out _));
+    public void An_invalid_position_is_rejected(string text) => Assert.False(EventPosition.TryParse(text, out _));
 
     [Fact]
     public void A_request_id_is_read_back()

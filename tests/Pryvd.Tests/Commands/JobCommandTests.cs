@@ -10,17 +10,17 @@ namespace Pryvd.Tests.Commands;
 /// <summary>R9, O3: tests how job commands are recorded or rejected.</summary>
 public sealed class JobCommandTests
 {
-    private readonly MemoryRecords _records = MakeRunning.Cluster();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster();
 
     private Job Newest => _records.State.Jobs.Values.Last();
 
     [Fact]
-    public void O3_of_two_that_drain_a_node_one_wins_and_the_other_is_told_by_whom()
+    public void O3_a_second_drain_of_a_node_is_rejected_and_names_the_first()
     {
         Assert.Equal("ok", Drain("n2").Code);
-        var refused = Drain("n2");
-        Assert.Equal("conflict", refused.Code);
-        Assert.Contains("job 1 (drain, started by 1000@n1) is under way for node/n2", refused.Message, StringComparison.Ordinal);
+        var rejection = Drain("n2");
+        Assert.Equal("conflict", rejection.Code);
+        Assert.Contains("job 1 (drain, started by 1000@n1) is under way for node/n2", rejection.Message, StringComparison.Ordinal);
         Assert.Equal("ok", Drain("n3").Code);
         Assert.Equal([1, 2], _records.State.Jobs.Keys);
     }
@@ -29,14 +29,14 @@ public sealed class JobCommandTests
     public void A_step_that_was_decided_from_an_earlier_record_changes_nothing()
     {
         Drain("n2");
-        var seen = Newest;
-        Assert.Equal("ok", Put(seen with { Message = "waits" }).Code);
-        Assert.Equal("conflict", Put(seen with { State = JobState.Done }, new NodeWish("n2", NodeActions.Restore)).Code);
+        var stale = Newest;
+        Assert.Equal("ok", Put(stale with { Message = "waits" }).Code);
+        Assert.Equal("conflict", Put(stale with { State = JobState.Done }, new JobNodeAction("n2", NodeActions.Restore)).Code);
         Assert.Equal((JobState.Running, NodeState.Draining), (Newest.State, _records.State.Nodes.Find("n2")!.State));
     }
 
     [Fact]
-    public void What_a_node_refuses_is_refused_with_the_whole_step()
+    public void A_rejected_node_change_rejects_the_whole_step()
     {
         _records.Apply(Make.State("n2", "ready", "maintenance"));
         Assert.Equal("conflict", Drain("n2").Code);
@@ -46,9 +46,9 @@ public sealed class JobCommandTests
 
     /// <summary>Homes on disk may carry the ids of jobs that a state restored from an older snapshot does not know.</summary>
     [Fact]
-    public void A_recovered_state_uses_no_number_again()
+    public void A_recovered_state_does_not_reuse_job_ids()
     {
-        _records.Raised();
+        _records.WithLatestVersion();
         Drain("n2");
         Assert.Equal("ok", _records.Apply(Make.Envelope(envelope => envelope.BeginEpoch = new BeginEpoch { Epoch = 2 })).Code);
         Drain("n3");
@@ -56,7 +56,7 @@ public sealed class JobCommandTests
     }
 
     [Fact]
-    public void The_last_hundred_that_ended_are_kept_and_numbers_are_never_used_twice()
+    public void The_last_hundred_finished_jobs_are_kept_and_ids_are_never_reused()
     {
         for (var i = 1; i <= Limits.Jobs + 5; i++)
         {
@@ -82,11 +82,11 @@ public sealed class JobCommandTests
         Assert.Equal(row, System.Text.Encoding.UTF8.GetString(JobRow.Write(read)));
     }
 
-    private static Job Newer => DrainJob.Of(MakeRunning.Cluster().State.Nodes.Find("n2")!);
+    private static Job Newer => DrainJob.Create(ComponentCommandBuilder.Cluster().State.Nodes.Find("n2")!);
 
-    private CommandReply Drain(string node) => Send(JobRules.Start(DrainJob.Of(_records.State.Nodes.Find(node)!), new StepInput { State = _records.State }));
+    private CommandReply Drain(string node) => Send(JobRules.Start(DrainJob.Create(_records.State.Nodes.Find(node)!), new StepInput { State = _records.State }));
 
-    private CommandReply Put(Job job, params NodeWish[] nodes) => Send(new JobChange(job, [.. nodes]));
+    private CommandReply Put(Job job, params JobNodeAction[] nodes) => Send(new JobChange(job, [.. nodes]));
 
-    private CommandReply Send(JobChange change) => _records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.Of(change))));
+    private CommandReply Send(JobChange change) => _records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.ToProto(change))));
 }

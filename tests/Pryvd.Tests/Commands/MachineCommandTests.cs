@@ -21,7 +21,7 @@ public sealed class MachineCommandTests
     }
 
     [Fact]
-    public void One_event_tells_what_is_new_however_many_machines_there_are()
+    public void One_event_reports_all_new_machines()
     {
         Ok(Record("", [.. Enumerable.Range(0, MachineSource.MaxMachines).Select(number => new MachineRecord { Name = $"m{number}" })]));
         Assert.Equal(("source.found", "source/hosts"), (records.LastEvent.Kind, records.LastEvent.Subject.ToString()));
@@ -33,17 +33,17 @@ public sealed class MachineCommandTests
 
         Ok(Record("it is silent in another way", new MachineRecord { Name = "m1", MissingMs = 7 }, new MachineRecord { Name = "m2" }));
         Assert.Equal(before + 2, records.EventCount);
-        Assert.Equal("it is silent in another way", records.State.Sources["hosts"].Problem);
+        Assert.Equal("it is silent in another way", records.State.Sources["hosts"].Error);
     }
 
     [Fact]
-    public void The_row_holds_all_that_is_known()
+    public void The_row_of_a_source_round_trips()
     {
         Ok(Record("odd \"line\"", new MachineRecord { Name = "m1", Address = "10.0.0.1", Tags = { ["disk"] = "ssd" }, MissingMs = 7 }, new MachineRecord { Name = "m2" }));
 
         var row = Assert.Single(records.Rows[Tables.MachineSources]);
         var read = MachineSourceRow.Read(row.Key, System.Text.Encoding.UTF8.GetString(row.Value));
-        Assert.True(read.SaysAs(records.State.Sources["hosts"]));
+        Assert.True(read.HasSameContent(records.State.Sources["hosts"]));
         Assert.Equal(new Machine("m1", "10.0.0.1", TagSet.From([KeyValuePair.Create("disk", "ssd")]), 7), read.Machines["m1"]);
 
         Ok(Make.Envelope(envelope => envelope.RecordSource = new RecordSource { Name = "hosts", Removed = true }));
@@ -61,31 +61,31 @@ public sealed class MachineCommandTests
         record.CommandVersion = 2;
         Ok(Make.Admit("t1", record));
 
-        var node = records.State.Nodes.FindLiving("n2")!;
+        var node = records.State.Nodes.FindActive("n2")!;
         Assert.Equal(("db", "ssd", "r2"), (node.Group, node.Tags.Items["disk"], node.Tags.Items["rack"]));
         var first = records.Rows[Tables.NodeHistory].Single(row => row.Key.StartsWith("id2:", StringComparison.Ordinal));
         Assert.Equal(NodeState.Discovered, NodeHistoryRow.Read(first.Key, System.Text.Encoding.UTF8.GetString(first.Value)).From);
     }
 
     [Fact]
-    public void What_no_source_can_say_is_refused()
+    public void An_invalid_machine_list_is_rejected()
     {
-        Refused("is no name", Record("", new MachineRecord { Name = "a b" }));
-        Refused("there twice", Record("", new MachineRecord { Name = "a" }, new MachineRecord { Name = "a" }));
-        Refused("at most 500", Record(new string('x', 501)));
-        Refused("at most 5000", Record("", [.. Enumerable.Range(0, 5_001).Select(number => new MachineRecord { Name = $"m{number}" })]));
+        AssertRejected("is no name", Record("", new MachineRecord { Name = "a b" }));
+        AssertRejected("there twice", Record("", new MachineRecord { Name = "a" }, new MachineRecord { Name = "a" }));
+        AssertRejected("at most 500", Record(new string('x', 501)));
+        AssertRejected("at most 5000", Record("", [.. Enumerable.Range(0, 5_001).Select(number => new MachineRecord { Name = $"m{number}" })]));
         Assert.Empty(records.State.Sources);
     }
 
     [Fact]
-    public void There_are_so_many_sources_and_no_more()
+    public void The_number_of_sources_is_limited()
     {
         foreach (var number in Enumerable.Range(1, SourceSetting.MaxSources - 1))
         {
             Ok(Make.Set("cluster", $"pryvd.discovery.s{number}", Source));
         }
 
-        Refused("more than 32", Make.Set("cluster", "pryvd.discovery.last", Source));
+        AssertRejected("more than 32", Make.Set("cluster", "pryvd.discovery.last", Source));
         Assert.Equal(SourceSetting.MaxSources, records.State.Settings.Sources.Count);
     }
 
@@ -97,15 +97,15 @@ public sealed class MachineCommandTests
         var first = new MemoryRecords();
         first.Apply(Make.Bootstrap());
 
-        Assert.Equal(CommandVersions.Second, CommandVersions.Of(Make.Set("cluster", key, value)));
-        Assert.Equal(CommandVersions.First, CommandVersions.Of(Make.Set("cluster", "pryvd.voters", "5")));
+        Assert.Equal(CommandVersions.Second, CommandVersions.RequiredBy(Make.Set("cluster", key, value)));
+        Assert.Equal(CommandVersions.First, CommandVersions.RequiredBy(Make.Set("cluster", "pryvd.voters", "5")));
         Assert.Equal(
             $"there is no setting {key}; settings are pryvd.events.max_count, pryvd.events.max_age_hours, pryvd.voters, pryvd.members, pryvd.raft.heartbeat_ms, pryvd.raft.election_ms, pryvd.history.max_versions, pryvd.dead_timeout_ms, pryvd.ports.first, pryvd.ports.last, pryvd.failover.parallel",
             first.Apply(Make.Set("cluster", key, value)).Message);
     }
 
-    private static CommandEnvelope Record(string problem, params MachineRecord[] machines) =>
-        Make.Envelope(envelope => envelope.RecordSource = new RecordSource { Name = "hosts", Problem = problem, Machines = { machines } });
+    private static CommandEnvelope Record(string error, params MachineRecord[] machines) =>
+        Make.Envelope(envelope => envelope.RecordSource = new RecordSource { Name = "hosts", Problem = error, Machines = { machines } });
 
     private void Ok(CommandEnvelope envelope)
     {
@@ -113,5 +113,5 @@ public sealed class MachineCommandTests
         Assert.True(reply.Code == ReplyCodes.Ok, reply.Message);
     }
 
-    private void Refused(string why, CommandEnvelope envelope) => Assert.Contains(why, records.Apply(envelope).Message, StringComparison.Ordinal);
+    private void AssertRejected(string reason, CommandEnvelope envelope) => Assert.Contains(reason, records.Apply(envelope).Message, StringComparison.Ordinal);
 }

@@ -12,7 +12,7 @@ internal sealed class MemoryRecords : IRecords
 {
     private readonly CommandApplier applier;
 
-    public MemoryRecords(long keptRequests = Limits.KeptRequests) => applier = new CommandApplier(keptRequests);
+    public MemoryRecords(long retainedRequests = Limits.ReplyRetentionEntries) => applier = new CommandApplier(retainedRequests);
 
     public ClusterState State { get; private set; } = ClusterState.Empty;
 
@@ -50,8 +50,8 @@ internal sealed class MemoryRecords : IRecords
     public User? FindUser(string component, string key) =>
         Rows[Tables.Users].TryGetValue(UserRow.Key(component, key), out var row) ? UserRow.Read(UserRow.Key(component, key), Text(row)) : null;
 
-    public KeptEvent? OldestEvent(int number) =>
-        Rows[Tables.Events].Skip(number).Select(row => ReadEvent(row.Key, row.Value)).Select(item => (KeptEvent?)new KeptEvent(item.Position, item.TimeMs)).FirstOrDefault();
+    public RetainedEvent? OldestEvent(int number) =>
+        Rows[Tables.Events].Skip(number).Select(row => ReadEvent(row.Key, row.Value)).Select(item => (RetainedEvent?)new RetainedEvent(item.Position, item.TimeMs)).FirstOrDefault();
 
     public RequestId? OldestRequest(int number) => Rows[Tables.Requests].Keys.Skip(number).Select(key => (RequestId?)RequestRow.IdOf(key)).FirstOrDefault();
 

@@ -43,7 +43,7 @@ public sealed class NodeCommandTests
     public void A_used_token_with_another_key_is_refused()
     {
         Ok(records.Apply(Make.Admit("t1", Make.Node("n2", "id2", "2", 2))));
-        Refused(ReplyCodes.Conflict, "already used", Make.Admit("t1", Make.Node("n3", "id3", "3", 3)));
+        AssertRejected(ReplyCodes.Conflict, "already used", Make.Admit("t1", Make.Node("n3", "id3", "3", 3)));
         Assert.Null(records.State.Nodes.Find("n3"));
     }
 
@@ -51,40 +51,40 @@ public sealed class NodeCommandTests
     public void An_unknown_expired_or_revoked_token_is_refused()
     {
         var node = Make.Node("n2", "id2", "2", 2);
-        Refused(ReplyCodes.NotFound, "no such token", Make.Admit("t9", node));
+        AssertRejected(ReplyCodes.NotFound, "no such token", Make.Admit("t9", node));
         var wrong = Make.Admit("t1", node);
         wrong.AdmitNode.TokenHash = Make.Hash(8);
-        Refused(ReplyCodes.NotFound, "no such token", wrong);
+        AssertRejected(ReplyCodes.NotFound, "no such token", wrong);
         Ok(records.Apply(Make.Token("t2")));
         Ok(records.Apply(Make.Envelope(envelope => envelope.RevokeToken = new RevokeToken { Id = "t2" })));
-        Refused(ReplyCodes.Conflict, "is revoked", Make.Admit("t2", node));
-        Refused(ReplyCodes.Conflict, "is expired", Make.Admit("t1", node).At(Make.StartMs + 3_600_000));
+        AssertRejected(ReplyCodes.Conflict, "is revoked", Make.Admit("t2", node));
+        AssertRejected(ReplyCodes.Conflict, "is expired", Make.Admit("t1", node).At(Make.StartMs + 3_600_000));
     }
 
     [Fact]
-    public void Tokens_that_admit_nobody_any_more_make_room_and_those_that_may_be_used_do_not()
+    public void Unusable_tokens_are_evicted_at_the_limit_and_usable_ones_are_not()
     {
         for (var number = 1; number < Limits.Tokens; number++)
         {
             Ok(records.Apply(Make.Token($"n{number}")));
         }
 
-        Refused(ReplyCodes.Conflict, "can still be used", Make.Token("one-more"));
+        AssertRejected(ReplyCodes.Conflict, "can still be used", Make.Token("one-more"));
         Ok(records.Apply(Make.Envelope(envelope => envelope.RevokeToken = new RevokeToken { Id = "n7" })));
         Ok(records.Apply(Make.Token("one-more")));
         Assert.DoesNotContain("n7", records.State.Tokens.Keys);
-        Refused(ReplyCodes.Conflict, "can still be used", Make.Token("another"));
+        AssertRejected(ReplyCodes.Conflict, "can still be used", Make.Token("another"));
     }
 
     [Fact]
     public void Applied_time_never_goes_back_so_an_expired_token_stays_expired()
     {
         records.Apply(Make.Set("cluster", "k", "1").At(Make.StartMs + 3_600_000));
-        Refused(ReplyCodes.Conflict, "is expired", Make.Admit("t1", Make.Node("n2", "id2", "2", 2)).At(Make.StartMs));
+        AssertRejected(ReplyCodes.Conflict, "is expired", Make.Admit("t1", Make.Node("n2", "id2", "2", 2)).At(Make.StartMs));
     }
 
     [Fact]
-    public void What_was_commissioned_for_a_name_is_there_when_it_joins()
+    public void A_joining_node_gets_the_settings_commissioned_for_its_name()
     {
         Ok(records.Apply(Make.Envelope(envelope => envelope.CommissionNode = new CommissionNode
         {
@@ -96,7 +96,7 @@ public sealed class NodeCommandTests
 
         Assert.Equal("db", reply.Node.Group);
         Assert.Equal(["disk", "rack"], reply.Node.Tags.Keys);
-        Assert.Equal(["port", "size"], records.State.Vars.InScope(VarScope.OfNode("n2")).Select(item => item.Name.Key));
+        Assert.Equal(["port", "size"], records.State.Vars.InScope(VarScope.ForNode("n2")).Select(item => item.Name.Key));
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class NodeCommandTests
         Ok(records.Apply(Make.Token("t2")));
         var reply = Ok(records.Apply(Make.Admit("t2", Make.Node("n2", "id5", "5", 5))));
         Assert.Equal(("id5", "edge"), (reply.Node.Id, reply.Node.Group));
-        Assert.Equal("2", records.State.Vars.Find(new VarName(VarScope.OfNode("n2"), "size"))!.Json);
+        Assert.Equal("2", records.State.Vars.Find(new VarName(VarScope.ForNode("n2"), "size"))!.Json);
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public sealed class NodeCommandTests
     {
         Ok(records.Apply(Make.Admit("t1", Make.Node("n2", "id2", "2", 2))));
         Ok(records.Apply(Make.Token("t2")));
-        Refused(ReplyCodes.Conflict, "known with id id2", Make.Admit("t2", Make.Node("n2", "other", "3", 3)));
+        AssertRejected(ReplyCodes.Conflict, "known with id id2", Make.Admit("t2", Make.Node("n2", "other", "3", 3)));
         Ok(records.Apply(Make.Admit("t2", Make.Node("n2", "id2", "3", 3))));
 
         Assert.Equal(("3", "c003"), (Node("n2").Member.ToString(), Node("n2").Certificate.Serial));
@@ -128,11 +128,11 @@ public sealed class NodeCommandTests
     [Fact]
     public void A_member_id_or_a_revoked_certificate_is_never_used_twice()
     {
-        Refused(ReplyCodes.Conflict, "belongs to node n1", Make.Admit("t1", Make.Node("n2", "id2", "1", 2)));
+        AssertRejected(ReplyCodes.Conflict, "belongs to node n1", Make.Admit("t1", Make.Node("n2", "id2", "1", 2)));
         Ok(records.Apply(Make.Admit("t1", Make.Node("n2", "id2", "2", 2))));
         Ok(records.Apply(Make.Dismiss("n2")));
         Ok(records.Apply(Make.Token("t2")));
-        Refused(ReplyCodes.Conflict, "is revoked", Make.Admit("t2", Make.Node("n3", "id3", "3", 2)));
+        AssertRejected(ReplyCodes.Conflict, "is revoked", Make.Admit("t2", Make.Node("n3", "id3", "3", 2)));
     }
 
     [Fact]
@@ -146,21 +146,21 @@ public sealed class NodeCommandTests
             .Select(row => NodeHistoryRow.Read(row.Key, System.Text.Encoding.UTF8.GetString(row.Value)).To);
         Assert.Equal([NodeState.Commissioning, NodeState.Ready, NodeState.Decommissioning, NodeState.Decommissioned], steps);
         Assert.Contains("c002", records.State.Revoked.Keys);
-        Refused(ReplyCodes.Conflict, "cannot come back", Rejoin("id2", "2", "7"));
-        Refused(ReplyCodes.Conflict, "cannot come back", Renew("id2", 9));
-        Refused(ReplyCodes.Conflict, "cannot come back", Make.Dismiss("id2"));
-        Refused(ReplyCodes.Conflict, "already used", Make.Admit("t1", Make.Node("n2", "id2", "2", 2)));
+        AssertRejected(ReplyCodes.Conflict, "cannot come back", Rejoin("id2", "2", "7"));
+        AssertRejected(ReplyCodes.Conflict, "cannot come back", Renew("id2", 9));
+        AssertRejected(ReplyCodes.Conflict, "cannot come back", Make.Dismiss("id2"));
+        AssertRejected(ReplyCodes.Conflict, "already used", Make.Admit("t1", Make.Node("n2", "id2", "2", 2)));
     }
 
     [Fact]
-    public void A_join_that_never_ended_leaves_no_node_behind()
+    public void A_join_that_never_finished_leaves_no_node_behind()
     {
         Ok(records.Apply(Make.Admit("t1", Make.Node("n2", "id2", "2", 2))));
         Ok(records.Apply(Make.Dismiss("n2", "expired")));
         Assert.Null(records.State.Nodes.Find("id2"));
         Assert.DoesNotContain(records.Rows[Tables.NodeHistory].Keys, key => key.StartsWith("id2:", StringComparison.Ordinal));
         Assert.Contains("c002", records.State.Revoked.Keys);
-        Refused(ReplyCodes.Conflict, "only a join", Make.Dismiss("n1", "expired"));
+        AssertRejected(ReplyCodes.Conflict, "only a join", Make.Dismiss("n1", "expired"));
     }
 
     [Fact]
@@ -171,18 +171,18 @@ public sealed class NodeCommandTests
         var events = records.EventCount;
         Ok(records.Apply(Rejoin("id1", "1", "7")));
         Assert.Equal(events, records.EventCount);
-        Refused(ReplyCodes.Conflict, "is member 7 by now", Rejoin("id1", "1", "8"));
-        Refused(ReplyCodes.NotFound, "no node", Rejoin("id9", "1", "8"));
-        Refused(ReplyCodes.Invalid, "member id", Rejoin("id1", "7", "0"));
+        AssertRejected(ReplyCodes.Conflict, "is member 7 by now", Rejoin("id1", "1", "8"));
+        AssertRejected(ReplyCodes.NotFound, "no node", Rejoin("id9", "1", "8"));
+        AssertRejected(ReplyCodes.Invalid, "member id", Rejoin("id1", "7", "0"));
     }
 
     [Fact]
-    public void A_state_changes_only_from_what_it_is_and_only_by_a_valid_step()
+    public void A_state_change_must_start_from_the_current_state_and_be_a_valid_transition()
     {
-        Refused(ReplyCodes.Conflict, "is ready, not dead", Make.State("n1", "dead", "ready"));
-        Refused(ReplyCodes.Conflict, "cannot go from ready to dead", Make.State("n1", "ready", "dead"));
-        Refused(ReplyCodes.Invalid, "dismissing", Make.State("n1", "ready", "decommissioned"));
-        Refused(ReplyCodes.Invalid, "must be states", Make.State("n1", "ready", "happy"));
+        AssertRejected(ReplyCodes.Conflict, "is ready, not dead", Make.State("n1", "dead", "ready"));
+        AssertRejected(ReplyCodes.Conflict, "cannot go from ready to dead", Make.State("n1", "ready", "dead"));
+        AssertRejected(ReplyCodes.Invalid, "dismissing", Make.State("n1", "ready", "decommissioned"));
+        AssertRejected(ReplyCodes.Invalid, "must be states", Make.State("n1", "ready", "happy"));
         Ok(records.Apply(Make.State("n1", "ready", "maintenance")));
         var step = records.Rows[Tables.NodeHistory].Last();
         var transition = NodeHistoryRow.Read(step.Key, System.Text.Encoding.UTF8.GetString(step.Value));
@@ -208,8 +208,8 @@ public sealed class NodeCommandTests
     {
         Ok(records.Apply(Tags(set: "rack=r1")));
         Assert.Equal("r1", records.State.Commissioned["n1"].Tags.Items["rack"]);
-        Refused(ReplyCodes.NotFound, "no tag", Tags(remove: "nothing"));
-        Refused(ReplyCodes.Invalid, "not valid", Tags(set: "a b=c"));
+        AssertRejected(ReplyCodes.NotFound, "no tag", Tags(remove: "nothing"));
+        AssertRejected(ReplyCodes.Invalid, "not valid", Tags(set: "a b=c"));
         Ok(records.Apply(Tags(remove: "rack")));
         Assert.Equal(0, Node("n1").Tags.Count);
     }
@@ -249,7 +249,7 @@ public sealed class NodeCommandTests
         }
     });
 
-    private void Refused(string code, string reason, CommandEnvelope command)
+    private void AssertRejected(string code, string reason, CommandEnvelope command)
     {
         var events = records.EventCount;
         var reply = records.Apply(command);
@@ -258,5 +258,5 @@ public sealed class NodeCommandTests
         Assert.Equal(events, records.EventCount);
     }
 
-    private Node Node(string name) => records.State.Nodes.FindLiving(name)!;
+    private Node Node(string name) => records.State.Nodes.FindActive(name)!;
 }

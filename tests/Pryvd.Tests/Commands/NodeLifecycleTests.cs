@@ -33,18 +33,18 @@ public sealed class NodeLifecycleTests
     }
 
     [Fact]
-    public void What_is_decommissioned_stays_so() => Assert.Empty(NodeLifecycle.After(NodeState.Decommissioned));
+    public void Decommissioned_is_a_final_state() => Assert.Empty(NodeLifecycle.NextStates(NodeState.Decommissioned));
 
     [Fact]
-    public void Every_state_is_read_back_from_its_word()
+    public void Every_state_is_parsed_from_its_name()
     {
         foreach (var state in Enum.GetValues<NodeState>())
         {
-            Assert.True(Words.TryParseState(state.Word(), out var read));
+            Assert.True(EnumNames.TryParseState(state.Word(), out var read));
             Assert.Equal(state, read);
         }
 
-        Assert.False(Words.TryParseState("Ready", out _));
-        Assert.False(Words.TryParseState("", out _));
+        Assert.False(EnumNames.TryParseState("Ready", out _));
+        Assert.False(EnumNames.TryParseState("", out _));
     }
 }

@@ -8,14 +8,14 @@ namespace Pryvd.Tests.Commands;
 /// </summary>
 public sealed class OperateCommandTests
 {
-    private readonly MemoryRecords _records = MakeRunning.Cluster();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster();
 
     private Node N2 => _records.State.Nodes.Find("n2")!;
 
     [Fact]
     public void A_cordoned_node_gets_nothing_until_it_is_restored()
     {
-        _records.Apply(MakeRunning.Put(MakeRunning.Spec("web")));
+        _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("web")));
         Assert.Equal("ok", Operate("cordon"));
         Assert.Equal((NodeState.Ready, true), (N2.State, N2.Cordoned));
         Assert.Contains("cordoned", Assert.Single(Place().Refused).Reason, StringComparison.Ordinal);
@@ -24,29 +24,29 @@ public sealed class OperateCommandTests
         Assert.False(N2.Cordoned);
         Assert.Empty(Place().Refused);
 
-        CommandReply Place() => _records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "web", 0, "n2")));
+        CommandReply Place() => _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "web", 0, "n2")));
     }
 
     [Theory]
     [InlineData("drain", NodeState.Draining)]
     [InlineData("maintenance", NodeState.Maintenance)]
-    public void Drain_and_maintenance_are_states_that_outlive_a_silence(string action, NodeState state)
+    public void Drain_and_maintenance_persist_while_the_node_is_unreachable(string action, NodeState state)
     {
         Assert.Equal("ok", Operate(action));
         Assert.Equal(state, N2.State);
         _records.Apply(Make.State("n2", state.Word(), "unreachable"));
-        Assert.Equal(state, N2.Returning);
+        Assert.Equal(state, N2.StateOnReturn);
 
         // An action on an unreachable node takes effect when the node reports again.
         Assert.Equal("ok", Operate("restore"));
-        Assert.Equal((NodeState.Unreachable, NodeState.Ready), (N2.State, N2.Returning));
+        Assert.Equal((NodeState.Unreachable, NodeState.Ready), (N2.State, N2.StateOnReturn));
         Assert.Equal("ok", Operate(action));
         _records.Apply(Make.State("n2", "unreachable", "dead"));
-        Assert.Equal((NodeState.Dead, state), (N2.State, N2.Returning));
+        Assert.Equal((NodeState.Dead, state), (N2.State, N2.StateOnReturn));
     }
 
     [Fact]
-    public void What_is_so_already_changes_nothing()
+    public void Repeating_an_action_changes_nothing()
     {
         foreach (var action in (string[])["restore", "cordon", "cordon", "drain", "drain", "maintenance", "maintenance", "restore", "restore"])
         {
@@ -60,7 +60,7 @@ public sealed class OperateCommandTests
     }
 
     [Fact]
-    public void What_cannot_be_is_refused_with_the_reason()
+    public void An_invalid_action_is_rejected_with_the_matching_code()
     {
         Assert.Equal("not_found", Operate("drain", "nobody"));
         Assert.Equal("invalid", Operate("polish"));

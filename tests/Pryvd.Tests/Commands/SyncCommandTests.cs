@@ -9,11 +9,11 @@ public sealed class SyncCommandTests
 {
     private static readonly InstanceId First = new("db", 0);
 
-    private readonly MemoryRecords _records = MakeRunning.Cluster().Raised();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster().WithLatestVersion();
 
     public SyncCommandTests()
     {
-        Assert.Equal("ok", _records.Apply(MakeRunning.Put(MakeRunning.Spec("db") with { Replicas = 3 })).Code);
+        Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("db") with { Replicas = 3 })).Code);
         for (var copy = 0; copy < 3; copy++)
         {
             Decide("place", copy, node: $"id{copy + 1}");
@@ -21,7 +21,7 @@ public sealed class SyncCommandTests
     }
 
     [Fact]
-    public void A_follower_is_in_sync_until_its_primary_goes_on_without_it_or_another_takes_over()
+    public void A_follower_is_in_sync_until_it_is_marked_out_of_sync_or_the_primary_changes()
     {
         Assert.Equal((false, false), (Copy(1).InSync, Copy(2).InSync));
         var changed = Copy(1).Changed;
@@ -42,7 +42,7 @@ public sealed class SyncCommandTests
 
     /// <summary>M14: the node's disk may be an older copy.</summary>
     [Fact]
-    public void A_follower_whose_node_comes_back_as_a_new_member_has_to_show_first_what_it_has()
+    public void A_follower_whose_node_rejoins_as_a_new_member_is_no_longer_in_sync()
     {
         Decide("in_sync", 1);
         Decide("in_sync", 2);
@@ -53,16 +53,16 @@ public sealed class SyncCommandTests
     }
 
     [Fact]
-    public void What_was_decided_under_another_primary_is_refused()
+    public void A_decision_made_under_another_primary_is_rejected()
     {
         var late = Decision("in_sync", 2);
         Decide("promote", 1);
-        Assert.Single(_records.Apply(MakeRunning.Decide(late)).Refused);
-        Assert.Single(_records.Apply(MakeRunning.Decide(Decision("in_sync", 1))).Refused);
+        Assert.Single(_records.Apply(ComponentCommandBuilder.Decide(late)).Refused);
+        Assert.Single(_records.Apply(ComponentCommandBuilder.Decide(Decision("in_sync", 1))).Refused);
     }
 
     [Fact]
-    public void Since_when_nobody_takes_over_is_kept_until_somebody_does()
+    public void The_start_of_the_wait_for_a_new_primary_is_kept_until_one_is_promoted()
     {
         Decide("await", 0);
         Assert.Equal(Make.StartMs, Copy(0).AwaitingMs);
@@ -72,7 +72,7 @@ public sealed class SyncCommandTests
     }
 
     [Fact]
-    public void It_is_read_from_disk_as_it_was_and_costs_other_instances_nothing()
+    public void The_sync_state_round_trips_and_is_omitted_from_other_rows()
     {
         Decide("in_sync", 1);
         Decide("await", 0);
@@ -89,7 +89,7 @@ public sealed class SyncCommandTests
 
     private void Decide(string action, int copy, string node = "")
     {
-        var reply = _records.Apply(MakeRunning.Decide(Decision(action, copy, node)));
+        var reply = _records.Apply(ComponentCommandBuilder.Decide(Decision(action, copy, node)));
         Assert.True(reply.Refused.Count == 0, $"{reply}");
     }
 

@@ -21,20 +21,20 @@ public sealed class TimingSettingTests
     /// Checks the rule of the first version, whose defaults were a heartbeat of 50 ms and an election timeout of 300 ms.
     /// </summary>
     [Fact]
-    public void What_is_taken_is_what_the_first_version_took() => Prop.ForAll(Timings, set =>
-        (Of(set).Problem() is null) == ((set.ElectionMs ?? 300) >= 3 * (set.HeartbeatMs ?? 50))).Check(Thorough);
+    public void The_accepted_timings_are_those_of_the_first_version() => Prop.ForAll(Timings, set =>
+        (SettingsFor(set).Validate() is null) == ((set.ElectionMs ?? 300) >= 3 * (set.HeartbeatMs ?? 50))).Check(Thorough);
 
     [Fact]
-    public void An_unset_heartbeat_is_as_seldom_as_three_fit_an_election_timeout_but_not_below_50_or_above_100_ms() => Prop.ForAll(Timings, set =>
-        Of(set).HeartbeatMs == (set.HeartbeatMs ?? ((set.ElectionMs ?? 300) switch { < 150 => 50, >= 300 => 100, var election => election / 3 }))).Check(Thorough);
+    public void The_default_heartbeat_is_a_third_of_the_election_timeout_within_50_to_100_ms() => Prop.ForAll(Timings, set =>
+        SettingsFor(set).HeartbeatMs == (set.HeartbeatMs ?? ((set.ElectionMs ?? 300) switch { < 150 => 50, >= 300 => 100, var election => election / 3 }))).Check(Thorough);
 
     /// <summary>Generates null, a value near the thresholds of the rules, or any value in the range.</summary>
-    private static Gen<int?> Maybe(int least, int most) => Gen.OneOf(
+    private static Gen<int?> Maybe(int min, int max) => Gen.OneOf(
         Gen.Constant((int?)null),
-        Gen.Choose(least, Math.Min(most, 400)).Select(ms => (int?)ms),
-        Gen.Choose(least, most).Select(ms => (int?)ms));
+        Gen.Choose(min, Math.Min(max, 400)).Select(ms => (int?)ms),
+        Gen.Choose(min, max).Select(ms => (int?)ms));
 
-    private static Settings Of((int? HeartbeatMs, int? ElectionMs) set)
+    private static Settings SettingsFor((int? HeartbeatMs, int? ElectionMs) set)
     {
         var vars = VarTable.Empty;
         foreach (var (rule, ms) in new[] { (SettingRule.HeartbeatMs, set.HeartbeatMs), (SettingRule.ElectionMs, set.ElectionMs) })

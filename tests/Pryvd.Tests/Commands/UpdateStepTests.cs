@@ -8,27 +8,27 @@ namespace Pryvd.Tests.Commands;
 /// </summary>
 public sealed class UpdateStepTests
 {
-    private readonly MemoryRecords _records = MakeRunning.Cluster().Raised();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster().WithLatestVersion();
 
     private long _nowMs = Make.StartMs;
 
     private Pryvd.Model.Components.Component Core => _records.State.Running.Components["core"];
 
     [Fact]
-    public void A_version_that_failed_goes_back_with_its_reason_and_is_remembered_as_failed()
+    public void A_failed_version_is_rolled_back_with_its_reason_and_recorded_as_failed()
     {
         Updating(UpdatePolicy.Default);
         Assert.Equal(UpdateStage.Rolling, Core.Update.Stage);
         Assert.Empty(Step("roll_back", "core/0 is in a crash loop", to: 1).Refused);
 
         Assert.Equal((3, 1, new UpdateState(UpdateStage.Returning, false, 2, "core/0 is in a crash loop")), (Core.Version, Core.RunVersion, Core.Update));
-        Assert.Equal((VersionFate.Failed, "core/0 is in a crash loop"), (Kept(2).Fate, Kept(2).Reason));
+        Assert.Equal((VersionOutcome.Failed, "core/0 is in a crash loop"), (StoredVersion(2).Fate, StoredVersion(2).Reason));
         Assert.Equal(("component.rolled_back", "version 2 failed: core/0 is in a crash loop"), (_records.LastEvent.Kind, _records.LastEvent.Cause));
 
         // A rollback cannot itself be rolled back.
         Assert.Single(Step("roll_back", "again", to: 2).Refused);
         Assert.Empty(Step("finish", "all is well").Refused);
-        Assert.Equal((UpdateStage.None, 2L, VersionFate.Ran), (Core.Update.Stage, Core.Update.Failed, Kept(3).Fate));
+        Assert.Equal((UpdateStage.None, 2L, VersionOutcome.Ran), (Core.Update.Stage, Core.Update.Failed, StoredVersion(3).Fate));
     }
 
     [Fact]
@@ -43,27 +43,27 @@ public sealed class UpdateStepTests
     }
 
     [Fact]
-    public void People_pause_resume_and_promote_and_a_paused_component_gets_no_new_version()
+    public void Operators_can_pause_resume_and_promote_and_a_paused_component_gets_no_new_version()
     {
         Updating(UpdatePolicy.Default with { Canary = 1 });
         Change(change => change.Paused = true);
-        Assert.Contains("paused", Assert.Single(_records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "update", "core", 0))).Refused).Reason, StringComparison.Ordinal);
+        Assert.Contains("paused", Assert.Single(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0))).Refused).Reason, StringComparison.Ordinal);
         Change(change => change.Paused = false);
         Assert.Equal("component.resumed", _records.LastEvent.Kind);
         Change(change => change.Promote = true);
         Assert.Equal(UpdateStage.Promoted, Core.Update.Stage);
         Assert.Equal("conflict", _records.Apply(Changing(change => change.Promote = true)).Code);
-        Assert.Empty(_records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "update", "core", 0))).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0))).Refused);
     }
 
     [Fact]
-    public void What_is_verified_is_asked_of_the_instance_until_the_version_is_promoted()
+    public void Verification_is_requested_from_the_instance_until_the_version_is_promoted()
     {
         Updating(UpdatePolicy.Default with { Verify = new CheckSpec("verify", CheckKind.Command, "", "", ["true"], 1_000, 1_000, 1, 1, 0) });
-        Assert.Single(_records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "verify", "core", 0))).Refused);
-        Assert.Empty(_records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "update", "core", 0))).Refused);
-        Assert.Empty(_records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "verify", "core", 0))).Refused);
-        Assert.Equal((2, _nowMs), (_records.Assigned("core", 0).Verify, _records.Assigned("core", 0).GivenMs));
+        Assert.Single(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "verify", "core", 0))).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0))).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "verify", "core", 0))).Refused);
+        Assert.Equal((2, _nowMs), (_records.Assigned("core", 0).Verify, _records.Assigned("core", 0).VersionAssignedMs));
         Assert.Empty(Step("promote", "it was verified").Refused);
         Assert.Equal((0, UpdateStage.Rolling), (_records.Assigned("core", 0).Verify, Core.Update.Stage));
     }
@@ -71,16 +71,16 @@ public sealed class UpdateStepTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_version_whose_checks_have_never_passed_does_not_come_back_by_itself(bool hasPolicy)
+    public void An_automatic_rollback_skips_a_version_whose_checks_never_passed(bool hasPolicy)
     {
-        var spec = MakeRunning.Spec("core", 1, new PortSpec("http", null)) with { Update = hasPolicy ? UpdatePolicy.Default : null };
+        var spec = ComponentCommandBuilder.Spec("core", 1, new PortSpec("http", null)) with { Update = hasPolicy ? UpdatePolicy.Default : null };
         Put(spec);
-        Assert.Empty(_records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "core", 0, "n1"))).Refused);
-        Assert.Empty(_records.Apply(MakeRunning.Status("id1", _records.Assigned("core", 0), "healthy")).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1"))).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "healthy")).Refused);
         Put(spec with { Checks = [new CheckSpec("http", CheckKind.Http, "http", "/missing", [], 1_000, 1_000, 1, 1, 0)] });
         Put(spec with { Command = ["/bin/new"] });
 
-        Assert.Equal((VersionFate.Ran, VersionFate.Open), (Kept(1).Fate, Kept(2).Fate));
+        Assert.Equal((VersionOutcome.Ran, VersionOutcome.Open), (StoredVersion(1).Fate, StoredVersion(2).Fate));
         Assert.Equal(1, _records.State.Running.Versions.LastThatRan(Core)?.Version);
     }
 
@@ -88,11 +88,11 @@ public sealed class UpdateStepTests
     [Fact]
     public void An_update_names_the_parts_that_it_leaves_alone()
     {
-        ComponentSpec Project(string web, string db) => MakeRunning.Spec("core", 1) with { Command = [], Parts = [Part("db", db), Part("web", web)] };
+        ComponentSpec Project(string web, string db) => ComponentCommandBuilder.Spec("core", 1) with { Command = [], Parts = [Part("db", db), Part("web", web)] };
         static ComponentSpec Part(string name, string command) => new() { Name = name, Count = 1, Command = [command] };
 
         Put(Project("/bin/web", "/bin/db"));
-        Assert.Empty(_records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "core", 0, "n1"))).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1"))).Refused);
         Assert.Equal((2, 1), UpdatedTo(Project("/bin/new", "/bin/db")));
         Assert.Equal((2, 3), UpdatedTo(Project("/bin/new", "/bin/db16")));
         var json = System.Text.Encoding.UTF8.GetString(_records.Rows[Pryvd.Model.Rows.Tables.Assignments]["core/0"]);
@@ -105,20 +105,20 @@ public sealed class UpdateStepTests
     [Fact]
     public void The_hook_of_a_version_runs_on_its_first_instance_and_once()
     {
-        var spec = MakeRunning.Spec("core", 2) with { Hooks = new Dictionary<string, HookSpec> { [HookNames.Release] = new(["/bin/migrate"], 60_000) } };
+        var spec = ComponentCommandBuilder.Spec("core", 2) with { Hooks = new Dictionary<string, HookSpec> { [HookNames.Release] = new(["/bin/migrate"], 60_000) } };
         Put(spec);
-        Assert.Empty(_records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "core", 0, "n1"), MakeRunning.Decision(_records, "place", "core", 1, "n1"))).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1"), ComponentCommandBuilder.Decision(_records, "place", "core", 1, "n1"))).Refused);
         Assert.Equal((1, 0, 0), Releases());
-        Assert.Empty(_records.Apply(MakeRunning.Status("id1", _records.Assigned("core", 0), "healthy")).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "healthy")).Refused);
         Assert.Equal((0, 0, 1), Releases());
 
         Put(spec with { Command = ["/bin/new"] });
-        Assert.Empty(_records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "update", "core", 0))).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0))).Refused);
         Assert.Equal((2, 0, 1), Releases());
         Step("roll_back", "hook release failed", to: 1);
-        Assert.Empty(_records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "update", "core", 0))).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0))).Refused);
         Assert.Equal((0, 0, 1), Releases());
-        Assert.False(Core.IsToRelease);
+        Assert.False(Core.IsReleasePending);
 
         (long First, long Second, long Done) Releases() => (_records.Assigned("core", 0).Release, _records.Assigned("core", 1).Release, Core.Released);
     }
@@ -126,13 +126,13 @@ public sealed class UpdateStepTests
     private (long Web, long Db) UpdatedTo(ComponentSpec spec)
     {
         Put(spec);
-        Assert.Empty(_records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "update", "core", 0))).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0))).Refused);
         return (_records.Assigned("core", 0).RunVersionOf("web"), _records.Assigned("core", 0).RunVersionOf("db"));
     }
 
     /// <summary>The stored row must match the state in memory, including the fields that only some components have.</summary>
     [Fact]
-    public void All_of_it_is_read_from_disk_as_it_was()
+    public void The_update_state_round_trips_through_its_row()
     {
         Updating(UpdatePolicy.Default with { Canary = 1, Verify = new CheckSpec("verify", CheckKind.Http, "http", "/", [], 1_000, 1_000, 1, 1, 0) });
         Step("roll_back", "it failed", to: 1);
@@ -142,18 +142,18 @@ public sealed class UpdateStepTests
 
     private void Updating(UpdatePolicy policy)
     {
-        var spec = MakeRunning.Spec("core", 1, new PortSpec("http", null)) with { Update = policy };
+        var spec = ComponentCommandBuilder.Spec("core", 1, new PortSpec("http", null)) with { Update = policy };
         Put(spec);
         Assert.Equal(UpdateState.None, Core.Update);
-        Assert.Empty(_records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "core", 0, "n1"))).Refused);
-        Assert.Empty(_records.Apply(MakeRunning.Status("id1", _records.Assigned("core", 0), "healthy")).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1"))).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "healthy")).Refused);
         Put(spec with { Command = ["/bin/new"] });
-        Assert.Equal(VersionFate.Ran, Kept(1).Fate);
+        Assert.Equal(VersionOutcome.Ran, StoredVersion(1).Fate);
     }
 
-    private void Put(ComponentSpec spec) => Assert.Equal("ok", _records.Apply(MakeRunning.Put(spec).At(_nowMs += UpdatePolicy.Default.HealthyForMs)).Code);
+    private void Put(ComponentSpec spec) => Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(spec).At(_nowMs += UpdatePolicy.Default.HealthyForMs)).Code);
 
-    private ComponentVersion Kept(long version) => _records.State.Running.Versions.Find("core", version)!;
+    private ComponentVersion StoredVersion(long version) => _records.State.Running.Versions.Find("core", version)!;
 
     private CommandReply Step(string action, string reason, long to = 0) => _records.Apply(Make.Envelope(envelope => envelope.Decide = new Decide
     {

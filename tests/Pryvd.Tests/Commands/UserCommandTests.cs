@@ -8,12 +8,12 @@ namespace Pryvd.Tests.Commands;
 /// <summary>S2: tests the commands that change the table of users.</summary>
 public sealed class UserCommandTests
 {
-    private readonly MemoryRecords _records = MakeRunning.Cluster(1).Raised();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster(1).WithLatestVersion();
 
-    public UserCommandTests() => _records.Apply(MakeRunning.Put(MakeRunning.Spec("core", count: 3)));
+    public UserCommandTests() => _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 3)));
 
     [Fact]
-    public void New_users_go_to_the_taker_with_the_fewest()
+    public void New_users_go_to_the_candidate_instance_with_the_fewest_users()
     {
         Assert.Equal([1, 1], Added(_records.Apply(Add("a=1", "b=1"))));
         Assert.Equal([0, 2, 0, 2, 0, 1], Added(_records.Apply(Add([0, 1, 2], "c", "d", "e", "f", "g", "h"))));
@@ -25,9 +25,9 @@ public sealed class UserCommandTests
     public void A_known_user_stays_and_is_named_with_its_home()
     {
         _records.Apply(Add("ana=2"));
-        var refusal = _records.Apply(Add([0], "ben", "ana"));
-        Assert.Equal("conflict", refusal.Code);
-        Assert.Contains("ana lives in core/2", refusal.Message, StringComparison.Ordinal);
+        var rejection = _records.Apply(Add([0], "ben", "ana"));
+        Assert.Equal("conflict", rejection.Code);
+        Assert.Contains("ana lives in core/2", rejection.Message, StringComparison.Ordinal);
         Assert.Null(_records.FindUser("core", "ben"));
 
         var again = Add([0], "ben", "ana", "ben");
@@ -37,7 +37,7 @@ public sealed class UserCommandTests
     }
 
     [Fact]
-    public void Nothing_is_added_where_nobody_takes_users_or_there_is_no_such_home()
+    public void No_user_is_added_without_a_candidate_instance_or_a_valid_home()
     {
         Assert.Contains("takes new users", _records.Apply(Add([], "ana")).Message, StringComparison.Ordinal);
         Assert.Equal("not_found", _records.Apply(Add("ana=3")).Code);
@@ -48,7 +48,7 @@ public sealed class UserCommandTests
     }
 
     [Fact]
-    public void Removed_users_are_forgotten_all_or_none()
+    public void Users_are_removed_atomically()
     {
         _records.Apply(Add("ana=0", "ben=0", "cleo=1"));
         Assert.Equal("not_found", _records.Apply(Remove("ana", "dora")).Code);
@@ -67,10 +67,10 @@ public sealed class UserCommandTests
     }
 
     [Fact]
-    public void S4_copies_are_kept_where_the_user_does_not_live_and_end_with_the_user()
+    public void S4_replicas_are_kept_outside_the_home_and_are_removed_with_the_user()
     {
         _records.Apply(Add("ana=0", "ben=0"));
-        _records.Apply(MakeRunning.Decide([.. Enumerable.Range(0, 3).Select(ordinal => MakeRunning.Decision(_records, "place", "core", ordinal, "n1"))]));
+        _records.Apply(ComponentCommandBuilder.Decide([.. Enumerable.Range(0, 3).Select(ordinal => ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1"))]));
         Assert.Equal("conflict", _records.Apply(Replicate("ana", 0)).Code);
         Assert.Equal("not_found", _records.Apply(Replicate("ana", 3)).Code);
         Assert.Equal("not_found", _records.Apply(Replicate("nobody", 1)).Code);
@@ -87,28 +87,28 @@ public sealed class UserCommandTests
 
     /// <summary>S9: an older copy of the instance may return and still have the user's data.</summary>
     [Fact]
-    public void S9_who_was_removed_or_moved_away_is_remembered_where_they_lived()
+    public void S9_a_removed_or_moved_user_leaves_a_tombstone_on_each_previous_instance()
     {
         _records.Apply(Add("ana=0", "ben=0"));
-        _records.Apply(MakeRunning.Decide([.. Enumerable.Range(0, 3).Select(ordinal => MakeRunning.Decision(_records, "place", "core", ordinal, "n1"))]));
+        _records.Apply(ComponentCommandBuilder.Decide([.. Enumerable.Range(0, 3).Select(ordinal => ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1"))]));
         _records.Apply(Replicate("ana", 1));
-        Assert.Empty(_records.Rows[Tables.FormerUsers]);
+        Assert.Empty(_records.Rows[Tables.UserTombstones]);
         _records.Apply(Remove("ana"));
 
-        var former = _records.Rows[Tables.FormerUsers].Select(row => FormerUserRow.Read(row.Key, System.Text.Encoding.UTF8.GetString(row.Value))).ToList();
-        Assert.Equal(["core/0 ana True", "core/1 ana True"], former.Select(user => $"{user.Instance} {user.Name} {user.IsDue}"));
-        _records.Apply(Make.Envelope(envelope => envelope.RemoveUsers = new RemoveUsers { Former = { FormerUserRow.Key(former[1]) }, FormerBeforeMs = 7 }));
+        var tombstones = _records.Rows[Tables.UserTombstones].Select(row => UserTombstoneRow.Read(row.Key, System.Text.Encoding.UTF8.GetString(row.Value))).ToList();
+        Assert.Equal(["core/0 ana True", "core/1 ana True"], tombstones.Select(user => $"{user.Instance} {user.Name} {user.IsDeletionPending}"));
+        _records.Apply(Make.Envelope(envelope => envelope.RemoveUsers = new RemoveUsers { Former = { UserTombstoneRow.Key(tombstones[1]) }, FormerBeforeMs = 7 }));
 
         // An older copy that returns later is still not trusted, although the user's name is no longer stored.
-        Assert.Equal([FormerUserRow.Key(former[0]), "core/1/~"], _records.Rows[Tables.FormerUsers].Keys);
-        var unnamed = FormerUserRow.Read("core/1/~", System.Text.Encoding.UTF8.GetString(_records.Rows[Tables.FormerUsers]["core/1/~"]));
-        Assert.Equal((former[1].Instance, former[1].Left, 7, true, true), (unnamed.Instance, unnamed.Left, unnamed.TimeMs, unnamed.IsDue, unnamed.IsUnnamed));
-        Assert.All(former, user => Assert.True(string.CompareOrdinal(user.Left, FormerUserRow.Position(_records.State.Cluster!.Epoch, _records.Applied)) < 0));
+        Assert.Equal([UserTombstoneRow.Key(tombstones[0]), "core/1/~"], _records.Rows[Tables.UserTombstones].Keys);
+        var unnamed = UserTombstoneRow.Read("core/1/~", System.Text.Encoding.UTF8.GetString(_records.Rows[Tables.UserTombstones]["core/1/~"]));
+        Assert.Equal((tombstones[1].Instance, tombstones[1].RemovedAt, 7, true, true), (unnamed.Instance, unnamed.RemovedAt, unnamed.TimeMs, unnamed.IsDeletionPending, unnamed.IsUnnamed));
+        Assert.All(tombstones, user => Assert.True(string.CompareOrdinal(user.RemovedAt, UserTombstoneRow.Position(_records.State.Cluster!.Epoch, _records.Applied)) < 0));
     }
 
     /// <summary>S9: a reused name belongs to a different user, and the position that shows this survives a move.</summary>
     [Fact]
-    public void S9_a_name_that_is_given_anew_says_since_when()
+    public void S9_a_reused_name_records_when_it_was_assigned()
     {
         _records.Apply(Add("ana=0"));
         var first = _records.FindUser("core", "ana")!;
@@ -116,13 +116,13 @@ public sealed class UserCommandTests
         _records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.BeginEpoch) = (2, new BeginEpoch { Epoch = 3 })));
         _records.Apply(Add("ana=0"));
         var second = _records.FindUser("core", "ana")!;
-        Assert.Equal(FormerUserRow.Position(new Pryv.Consensus.Epoch(3), _records.Applied), second.Given);
-        Assert.True(string.CompareOrdinal(first.Given, second.Given) < 0);
+        Assert.Equal(UserTombstoneRow.Position(new Pryv.Consensus.Epoch(3), _records.Applied), second.CreatedAt);
+        Assert.True(string.CompareOrdinal(first.CreatedAt, second.CreatedAt) < 0);
 
-        _records.Apply(MakeRunning.Decide([.. Enumerable.Range(0, 2).Select(ordinal => MakeRunning.Decision(_records, "place", "core", ordinal, "n1"))]));
+        _records.Apply(ComponentCommandBuilder.Decide([.. Enumerable.Range(0, 2).Select(ordinal => ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1"))]));
         var change = new UserChange { Component = "core", Key = "ana", From = 0, FromGeneration = _records.Assigned("core", 0).Generation, To = 1, ToGeneration = _records.Assigned("core", 1).Generation };
         Assert.Equal("ok", _records.Apply(Make.Envelope(envelope => envelope.PutJob = new PutJob { Job = new JobRecord { Kind = "drain", Step = "leave", State = "done", Subjects = { "user/core/ana" } }, Users = { change } })).Code);
-        Assert.Equal((1, second.Given), (_records.FindUser("core", "ana")!.Home, _records.FindUser("core", "ana")!.Given));
+        Assert.Equal((1, second.CreatedAt), (_records.FindUser("core", "ana")!.Home, _records.FindUser("core", "ana")!.CreatedAt));
     }
 
     /// <summary>A million users need thousands of events, not a million, and no event is truncated.</summary>
@@ -145,14 +145,14 @@ public sealed class UserCommandTests
 
     private static CommandEnvelope Add(params string[] users) => Add([], users);
 
-    private static CommandEnvelope Add(int[] takers, params string[] users) => Make.Envelope(envelope =>
+    private static CommandEnvelope Add(int[] candidates, params string[] users) => Make.Envelope(envelope =>
     {
         envelope.Version = 2;
-        envelope.AddUsers = new AddUsers { Component = "core", Takers = { takers } };
-        foreach (var words in users.Select(user => user.Split('=')))
+        envelope.AddUsers = new AddUsers { Component = "core", Takers = { candidates } };
+        foreach (var fields in users.Select(user => user.Split('=')))
         {
-            var record = new UserRecord { Name = words[0] };
-            if (words is [_, var home])
+            var record = new UserRecord { Name = fields[0] };
+            if (fields is [_, var home])
             {
                 record.Home = int.Parse(home, System.Globalization.CultureInfo.InvariantCulture);
             }

@@ -23,7 +23,7 @@ public sealed class UserNameTests
     [InlineData("สมชาย", "สมชาย")]
     [InlineData("น้ำ", "น้ำ")]
     [InlineData("Сара", "сара")]
-    public void A_name_has_one_form(string text, string form) => Assert.Equal(form, Parsed(text).Text);
+    public void A_name_is_normalized(string text, string normalized) => Assert.Equal(normalized, Parsed(text).Text);
 
     [Theory]
     [InlineData("ana", "\u0430n\u0430")]
@@ -52,14 +52,14 @@ public sealed class UserNameTests
     [InlineData("ﬁn")]
     [InlineData("ana😀")]
     [InlineData("\ud800")]
-    public void What_is_no_name_is_refused_with_the_reason(string text)
+    public void An_invalid_name_is_rejected_with_the_reason(string text)
     {
-        Assert.Null(UserName.Parse(text, out var problem));
-        Assert.NotEmpty(problem);
+        Assert.Null(UserName.Parse(text, out var error));
+        Assert.NotEmpty(error);
     }
 
     [Fact]
-    public void A_name_is_as_long_as_an_address_at_most()
+    public void A_name_is_at_most_as_long_as_an_email_address()
     {
         Assert.NotNull(UserName.Parse(new string('a', 254), out _));
         Assert.Null(UserName.Parse(new string('a', 255), out _));
@@ -67,15 +67,15 @@ public sealed class UserNameTests
     }
 
     [Fact]
-    public void Every_name_can_be_kept_and_has_its_prefixes()
+    public void Every_name_can_be_stored_and_found_by_prefix()
     {
         foreach (var name in new[] { "ana@example.com", "josé", "Сара", "山田太郎" }.Select(Parsed))
         {
-            Assert.True(UserName.CanKeep(name.Text) && UserName.CanKeep(name.Key));
+            Assert.True(UserName.IsStorable(name.Text) && UserName.IsStorable(name.Key));
             Assert.StartsWith(UserName.KeyOf(name.Text[..2]), name.Key, StringComparison.Ordinal);
             Assert.Equal(name, Parsed(name.Text));
         }
     }
 
-    private static UserName Parsed(string text) => UserName.Parse(text, out var problem) ?? throw new InvalidOperationException(problem);
+    private static UserName Parsed(string text) => UserName.Parse(text, out var error) ?? throw new InvalidOperationException(error);
 }

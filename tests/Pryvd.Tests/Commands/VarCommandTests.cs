@@ -27,7 +27,7 @@ public sealed class VarCommandTests
     [InlineData("cluster", "pryvd.raft.heartbeat_ms", "200", "three times")]
     [InlineData("cluster", "pryvd.nonsense", "1", "there is no setting")]
     [InlineData("node/n1", "pryvd.voters", "3", "scope cluster")]
-    public void What_is_not_valid_is_refused_with_the_reason(string scope, string key, string json, string reason)
+    public void An_invalid_variable_is_rejected_with_the_reason(string scope, string key, string json, string reason)
     {
         var events = records.EventCount;
         var reply = records.Apply(Make.Set(scope, key, json));
@@ -39,7 +39,7 @@ public sealed class VarCommandTests
     }
 
     [Fact]
-    public void A_value_has_its_bound()
+    public void The_size_and_depth_of_a_value_are_limited()
     {
         var json = "\"" + new string('a', Limits.ValueBytes - 2) + "\"";
         Assert.Equal(ReplyCodes.Ok, records.Apply(Make.Set("cluster", "k", json)).Code);
@@ -60,7 +60,7 @@ public sealed class VarCommandTests
     }
 
     [Fact]
-    public void A_change_is_an_event_with_old_and_new_who_and_why()
+    public void A_change_is_an_event_with_old_and_new_value_actor_and_cause()
     {
         records.Apply(Make.Set("group/db", "port", "1"));
         records.Apply(Make.Set("group/db", "port", "{\"a\":\"ü\\u0000\"}"));
@@ -85,7 +85,7 @@ public sealed class VarCommandTests
     }
 
     [Fact]
-    public void A_value_that_is_no_text_is_refused()
+    public void A_value_that_is_not_UTF8_is_rejected()
     {
         var write = new VarWrite { Scope = "cluster", Key = "bytes", Json = ByteString.CopyFrom((byte)'"', 0xff, (byte)'"') };
         var records = new MemoryRecords();
@@ -130,12 +130,12 @@ public sealed class VarCommandTests
         }
 
         records.Apply(Make.Set("cluster", "only", "1"));
-        var action = records.State.Vars.Find(new VarName(VarScope.OfNode("n2"), "port"))! with { Value = Utf8Text.From("\"action\"") };
+        var action = records.State.Vars.Find(new VarName(VarScope.ForNode("n2"), "port"))! with { Value = Utf8Text.From("\"action\"") };
         var resolved = VarResolution.Resolve(records.State.Vars, "n1", "db", "core", [action]);
 
         Assert.Equal(["only", "port"], resolved.Select(item => item.Winner.Name.Key));
         Assert.Equal("\"action\"", resolved[1].Winner.Json);
-        Assert.Equal(["component/core", "node/n1", "group/db", "cluster"], resolved[1].Hidden.Select(item => item.Name.Scope.ToString()));
+        Assert.Equal(["component/core", "node/n1", "group/db", "cluster"], resolved[1].Shadowed.Select(item => item.Name.Scope.ToString()));
     }
 
     private ExtraVar? Find(string key) => records.State.Vars.Find(new VarName(VarScope.Cluster, key));

@@ -20,9 +20,9 @@ public sealed class VarModelTests
 
     [Fact]
     public void Versions_conditions_retries_and_history_are_as_in_the_model() =>
-        Prop.ForAll(Steps, Follow).Check(Config.QuickThrowOnFailure.WithMaxTest(300).WithEndSize(80));
+        Prop.ForAll(Steps, RunSteps).Check(Config.QuickThrowOnFailure.WithMaxTest(300).WithEndSize(80));
 
-    private static void Follow(byte[][] steps)
+    private static void RunSteps(byte[][] steps)
     {
         var records = new MemoryRecords();
         records.Apply(Make.Bootstrap());
@@ -89,9 +89,9 @@ public sealed class VarModelTests
         foreach (var (name, history) in model.Where(item => item.Value.Count > 0))
         {
             Assert.Equal(history[^1], records.State.Vars.Find(name)?.Json);
-            var kept = records.Rows[Tables.VarHistory].Where(row => row.Key.EndsWith(":" + name, StringComparison.Ordinal))
+            var stored = records.Rows[Tables.VarHistory].Where(row => row.Key.EndsWith(":" + name, StringComparison.Ordinal))
                 .Select(row => VarRow.ReadVersion(row.Key, System.Text.Encoding.UTF8.GetString(row.Value))).OrderBy(item => item.Version);
-            Assert.Equal(history, kept.Select(item => item.Deleted ? null : item.Json));
+            Assert.Equal(history, stored.Select(item => item.Deleted ? null : item.Json));
         }
 
         Assert.Equal(model.Values.Count(history => history.Count > 0 && history[^1] is not null), records.State.Vars.Count);

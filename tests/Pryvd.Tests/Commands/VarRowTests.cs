@@ -39,12 +39,12 @@ public sealed class VarRowTests
         {
             var row = VarRow.Write(item, new CanonicalJson()).ToArray();
             Assert.Equal(item, reader.Read(KeyOf(item), row));
-            Assert.Equal(item, VarRow.ReadVersion(VarRow.HistoryKey(item.Name, item.Version, new char[RowKey.Room]).ToString(), Encoding.UTF8.GetString(row)));
+            Assert.Equal(item, VarRow.ReadVersion(VarRow.HistoryKey(item.Name, item.Version, new char[RowKey.BufferLength]).ToString(), Encoding.UTF8.GetString(row)));
         }
     }).QuickCheckThrowOnFailure();
 
     [Fact]
-    public void A_row_that_was_cut_or_holds_more_is_damaged_and_named() => Prop.ForAll(Items, ArbMap.Default.ArbFor<PositiveInt>(), (items, cut) =>
+    public void A_truncated_or_overlong_row_is_reported_as_damaged_with_its_key() => Prop.ForAll(Items, ArbMap.Default.ArbFor<PositiveInt>(), (items, cut) =>
     {
         foreach (var row in items.Select(item => VarRow.Write(item, new CanonicalJson()).ToArray()))
         {

@@ -7,7 +7,7 @@ namespace Pryvd.Tests.Commands;
 /// <summary>M2: the variable table behaves like a sorted dictionary, after a bulk load and any later changes.</summary>
 public sealed class VarTableTests
 {
-    private static readonly VarScope[] Scopes = [VarScope.Cluster, VarScope.OfNode("n1"), VarScope.OfNode("n2"), VarScope.OfComponent("c")];
+    private static readonly VarScope[] Scopes = [VarScope.Cluster, VarScope.ForNode("n1"), VarScope.ForNode("n2"), VarScope.ForComponent("c")];
 
     private static readonly Gen<ExtraVar> AnyItem =
         from scope in Gen.Elements(Scopes)
@@ -23,7 +23,7 @@ public sealed class VarTableTests
         select (loaded, later)).ToArbitrary();
 
     [Fact]
-    public void A_table_made_at_once_is_that_made_one_by_one() => Prop.ForAll(Histories, history =>
+    public void A_bulk_loaded_table_equals_one_built_entry_by_entry() => Prop.ForAll(Histories, history =>
     {
         var model = new SortedDictionary<VarName, ExtraVar>();
         foreach (var item in history.Loaded)
@@ -91,15 +91,15 @@ public sealed class VarTableTests
 
     private static void RequireSame(SortedDictionary<VarName, ExtraVar> model, VarTable table, bool inDepth)
     {
-        var living = model.Values.Where(item => !item.Deleted).ToList();
+        var active = model.Values.Where(item => !item.Deleted).ToList();
         var oldest = model.Values.Where(item => item.Deleted).OrderBy(item => item.Index.Value).ThenBy(item => item.Name).FirstOrDefault();
         Assert.Equal(
-            (living.Count, model.Count - living.Count, model.Values.Sum(item => (long)item.Size), oldest),
+            (active.Count, model.Count - active.Count, model.Values.Sum(item => (long)item.Size), oldest),
             (table.Count, table.DeletedCount, table.Size, table.OldestDeleted));
         if (inDepth)
         {
-            Assert.Equal(living, table.All());
-            Assert.All(Scopes, scope => Assert.Equal(living.Where(item => item.Name.Scope == scope), table.InScope(scope)));
+            Assert.Equal(active, table.All());
+            Assert.All(Scopes, scope => Assert.Equal(active.Where(item => item.Name.Scope == scope), table.InScope(scope)));
             Assert.All(model, item => Assert.Equal(item.Value, table.FindAny(item.Key)));
             Assert.Null(table.FindAny(new VarName(VarScope.Cluster, "other")));
         }

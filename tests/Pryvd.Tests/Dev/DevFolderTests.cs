@@ -12,38 +12,38 @@ public sealed class DevFolderTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void The_data_lies_in_the_home_of_a_person_and_where_others_can_pass_for_root()
+    public void The_default_folder_is_in_the_home_directory_or_for_root_in_var_lib()
     {
         var home = _folder.In("home");
         Directory.CreateDirectory(home);
         Assert.Equal((Path.Combine(home, ".local/state/pryvd-dev"), "/var/lib/pryvd-dev", "/state/pryvd-dev"),
             (DevFolder.Default(null, home, isRoot: false), DevFolder.Default("", home, isRoot: true), DevFolder.Default("/state", home, isRoot: true)));
 
-        var former = Directory.CreateDirectory(Path.Combine(home, ".local/state/pryvd-dev")).FullName;
-        Assert.Equal(former, DevFolder.Default(null, home, isRoot: true));
+        var existing = Directory.CreateDirectory(Path.Combine(home, ".local/state/pryvd-dev")).FullName;
+        Assert.Equal(existing, DevFolder.Default(null, home, isRoot: true));
     }
 
     [Fact]
-    public void Without_a_home_nothing_is_put_into_the_present_folder() =>
+    public void Without_a_home_directory_the_current_directory_is_not_used() =>
         Assert.Contains("pryvd dev --data-dir PATH", Assert.Throws<DevException>(() => DevFolder.Default(null, _folder.In("nowhere"), isRoot: false)).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void What_root_makes_can_be_passed_and_a_closed_folder_above_is_named()
+    public void A_folder_created_by_root_is_traversable_and_a_closed_parent_is_reported()
     {
         var above = Directory.CreateDirectory(_folder.In("above"), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute).FullName;
         var made = Path.Combine(above, "dev");
-        DevFolder.Make(made, isRoot: true);
-        Assert.NotNull(DevFolder.Closed(made));
+        DevFolder.Create(made, isRoot: true);
+        Assert.NotNull(DevFolder.FindInaccessible(made));
         Assert.True(File.GetUnixFileMode(made).HasFlag(UnixFileMode.OtherExecute));
         Assert.False(File.GetUnixFileMode(made).HasFlag(UnixFileMode.OtherRead));
     }
 
     [Fact]
-    public async Task A_reset_removes_the_data_of_nodes_and_leaves_all_alone_where_somebody_else_has_such_a_folder()
+    public async Task A_reset_removes_node_data_but_removes_nothing_if_a_folder_is_foreign()
     {
         File.WriteAllText(Path.Combine(Directory.CreateDirectory(_folder.In("n1")).FullName, "version"), "{}");
         File.WriteAllText(Path.Combine(Directory.CreateDirectory(_folder.In("n2")).FullName, "thesis"), "");
-        var run = await CliRun.Of(null, "dev", "--data-dir", _folder.Path, "--reset");
+        var run = await CliRun.RunAsync(null, "dev", "--data-dir", _folder.Path, "--reset");
 
         Assert.Equal(ExitCode.Conflict, run.ExitCode);
         Assert.Contains($"{_folder.In("n2")} is not the data of a node", run.Error.ToString(), StringComparison.Ordinal);
@@ -60,15 +60,15 @@ public sealed class DevFolderTests : IDisposable
     {
         using var folder = new TemporaryFolder();
         Directory.CreateDirectory(folder.In("n1"));
-        using (DevFolder.Take(folder.Path))
+        using (DevFolder.Acquire(folder.Path))
         {
-            var run = await CliRun.Of(null, "dev", "--data-dir", folder.Path, "--reset");
+            var run = await CliRun.RunAsync(null, "dev", "--data-dir", folder.Path, "--reset");
 
             Assert.Equal(ExitCode.Conflict, run.ExitCode);
             Assert.Contains($"is running with the data in {folder.Path}, as process {Environment.ProcessId}", run.Error.ToString(), StringComparison.Ordinal);
             Assert.True(Directory.Exists(folder.In("n1")));
         }
 
-        DevFolder.Take(folder.Path).Dispose();
+        DevFolder.Acquire(folder.Path).Dispose();
     }
 }

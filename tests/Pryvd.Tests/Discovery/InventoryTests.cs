@@ -17,30 +17,30 @@ public sealed class InventoryTests
     public void A_machine_that_the_list_no_longer_names_is_missing_until_it_is_named_again()
     {
         var less = After(_known, ["n2"]);
-        Assert.Equal(("n1", Now), Assert.Single(less.Machines.Values, machine => machine.IsMissing) is var gone ? (gone.Name, gone.MissingMs) : default);
+        Assert.Equal(("n1", Now), Assert.Single(less.Machines.Values, machine => machine.IsMissing) is var missing ? (missing.Name, missing.MissingMs) : default);
         Assert.Equal(Now, After(less, ["n2"], Now + Day).Machines["n1"].MissingMs);
 
-        Assert.True(After(less, ["n1", "n2"]).SaysAs(_known));
+        Assert.True(After(less, ["n1", "n2"]).HasSameContent(_known));
     }
 
     [Theory]
     [InlineData("connection refused")]
     [InlineData("")]
-    public void A_source_that_fails_or_lists_nothing_loses_nothing(string problem)
+    public void A_source_that_fails_or_lists_nothing_loses_nothing(string error)
     {
-        var after = Inventory.After(_known, new Listing([], problem), _ => false, Now + (30 * Day));
+        var after = Inventory.Merge(_known, new DiscoveryResult([], error), _ => false, Now + (30 * Day));
 
         Assert.Equal(_known.Machines.Values, after.Machines.Values);
-        Assert.NotEmpty(after.Problem);
+        Assert.NotEmpty(after.Error);
     }
 
     [Fact]
-    public void A_list_with_a_fault_adds_and_takes_nothing_away()
+    public void A_list_with_an_error_adds_machines_but_removes_none()
     {
-        var after = Inventory.After(_known, new Listing([new Machine("n3", "", TagSet.Empty)], "line 1 is odd"), _ => false, Now);
+        var after = Inventory.Merge(_known, new DiscoveryResult([new Machine("n3", "", TagSet.Empty)], "line 1 is odd"), _ => false, Now);
 
         Assert.Equal(["n1", "n2", "n3"], after.Machines.Values.Where(machine => !machine.IsMissing).Select(machine => machine.Name));
-        Assert.Equal("line 1 is odd", after.Problem);
+        Assert.Equal("line 1 is odd", after.Error);
     }
 
     [Fact]
@@ -48,13 +48,13 @@ public sealed class InventoryTests
     {
         var less = After(_known, ["n3"]);
 
-        var later = Inventory.After(less, Listed(["n3"]), name => name == "n2", Now + (8 * Day));
+        var later = Inventory.Merge(less, Listed(["n3"]), name => name == "n2", Now + (8 * Day));
 
         Assert.Equal(["n2", "n3"], later.Machines.Keys);
     }
 
     [Fact]
-    public void What_is_listed_has_room_before_what_is_missing() => Prop.ForAll(ArbMap.Default.ArbFor<int>(), seed =>
+    public void Listed_machines_take_priority_over_missing_ones_at_the_limit() => Prop.ForAll(ArbMap.Default.ArbFor<int>(), seed =>
     {
         var random = new Random(seed);
         var known = MachineSource.Empty("hosts");
@@ -68,7 +68,7 @@ public sealed class InventoryTests
         }
     }).Check(Config.QuickThrowOnFailure.WithMaxTest(10));
 
-    private static MachineSource After(MachineSource known, string[] names, long now = Now) => Inventory.After(known, Listed(names), _ => false, now);
+    private static MachineSource After(MachineSource known, string[] names, long now = Now) => Inventory.Merge(known, Listed(names), _ => false, now);
 
-    private static Listing Listed(string[] names) => new([.. names.Select(name => new Machine(name, "10.0.0.1", TagSet.Empty))], "");
+    private static DiscoveryResult Listed(string[] names) => new([.. names.Select(name => new Machine(name, "10.0.0.1", TagSet.Empty))], "");
 }

@@ -20,7 +20,7 @@ public sealed class MachineListTests
         var text = Encoding.GetEncoding(encoding);
         var listing = MachineList.Read([.. text.Preamble, .. text.GetBytes(Plain.Replace("\n", "  " + lineEnd, StringComparison.Ordinal))]);
 
-        Assert.Equal("", listing.Problem);
+        Assert.Equal("", listing.Error);
         Assert.Equal(["n1 10.0.0.1 disk=ssd,rack=r1", "n2 10.0.0.2 ", "n3  rack=r2=b", "n4  "], listing.Machines.Select(Show));
     }
 
@@ -34,14 +34,14 @@ public sealed class MachineListTests
     {
         var listing = Read(json);
 
-        Assert.Equal("", listing.Problem);
+        Assert.Equal("", listing.Error);
         Assert.Equal(["n1 10.0.0.1 disk=ssd,rack=1", "n2  ", "n3  "], listing.Machines.Select(Show));
     }
 
     [Theory]
     [InlineData("N1\nDB-2 10.0.0.2")]
     [InlineData("""["N1", {"name": "DB-2", "address": "10.0.0.2"}]""")]
-    public void Names_are_read_as_machines_join(string text) => Assert.Equal(["n1  ", "db-2 10.0.0.2 "], Read(text).Machines.Select(Show));
+    public void Names_are_lowercased_as_in_a_join(string text) => Assert.Equal(["n1  ", "db-2 10.0.0.2 "], Read(text).Machines.Select(Show));
 
     [Theory]
     [InlineData("n1 10.0.0.1 ssd\nn2", "line 1 has 'ssd'")]
@@ -50,11 +50,11 @@ public sealed class MachineListTests
     [InlineData("n2\nn2 10.0.0.9", "n2 is listed twice")]
     [InlineData("""["n2", {"address": "10.0.0.1"}]""", "entry 2 is not a valid machine")]
     [InlineData("""["n2", {"name": "n1", "tags": {"a": {}}}]""", "entry 2 is not a valid machine")]
-    public void What_is_wrong_is_named_and_the_rest_is_taken(string text, string problem)
+    public void An_invalid_entry_is_reported_and_the_others_are_used(string text, string error)
     {
         var listing = Read(text);
 
-        Assert.Contains(problem, listing.Problem, StringComparison.Ordinal);
+        Assert.Contains(error, listing.Error, StringComparison.Ordinal);
         Assert.Equal(["n2  "], listing.Machines.Select(Show));
     }
 
@@ -62,16 +62,16 @@ public sealed class MachineListTests
     [InlineData("{\"name\": \"n1\"}", "is a JSON object")]
     [InlineData("[\"n1\",\n\"n2", "see line 2")]
     [InlineData("[\"\\ud800\"]", "not valid Unicode")]
-    public void What_is_no_list_lists_nothing_and_says_why(string text, string problem)
+    public void An_invalid_list_yields_no_machines_and_an_error(string text, string error)
     {
         var listing = Read(text);
 
         Assert.Empty(listing.Machines);
-        Assert.Contains(problem, listing.Problem, StringComparison.Ordinal);
+        Assert.Contains(error, listing.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Of_a_million_lines_the_first_are_taken_and_that_is_said()
+    public void A_list_of_a_million_lines_is_truncated_and_reported()
     {
         var text = string.Join('\n', Enumerable.Range(0, 1_000_000).Select(number => $"machine-{number}"));
 
@@ -79,7 +79,7 @@ public sealed class MachineListTests
 
         Assert.Equal(MachineSource.MaxMachines, listing.Machines.Count);
         Assert.Equal("machine-0", listing.Machines[0].Name);
-        Assert.Contains("too long", listing.Problem, StringComparison.Ordinal);
+        Assert.Contains("too long", listing.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -89,19 +89,19 @@ public sealed class MachineListTests
 
         Assert.InRange(listing.Machines.Count, 3_000, 3_999);
         Assert.All(listing.Machines, machine => Assert.EndsWith("x" + machine.Name[1..], machine.Tags.Items["note"], StringComparison.Ordinal));
-        Assert.Contains("too long", listing.Problem, StringComparison.Ordinal);
+        Assert.Contains("too long", listing.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Any_bytes_give_valid_machines_or_a_problem() => Prop.ForAll(ArbMap.Default.ArbFor<byte[]>(), ArbMap.Default.ArbFor<bool>(), (bytes, isJson) =>
+    public void Any_bytes_give_valid_machines_or_an_error() => Prop.ForAll(ArbMap.Default.ArbFor<byte[]>(), ArbMap.Default.ArbFor<bool>(), (bytes, isJson) =>
     {
         var listing = MachineList.Read(isJson ? [(byte)'[', .. bytes] : bytes);
 
-        Assert.All(listing.Machines, machine => Assert.Null(machine.Problem()));
+        Assert.All(listing.Machines, machine => Assert.Null(machine.Validate()));
         Assert.Equal(listing.Machines.Count, listing.Machines.DistinctBy(machine => machine.Name).Count());
     }).QuickCheckThrowOnFailure();
 
-    private static Listing Read(string text) => MachineList.Read(Encoding.UTF8.GetBytes(text));
+    private static DiscoveryResult Read(string text) => MachineList.Read(Encoding.UTF8.GetBytes(text));
 
     private static string Show(Machine machine) => $"{machine.Name} {machine.Address} {string.Join(",", machine.Tags.Items.Select(tag => $"{tag.Key}={tag.Value}"))}";
 }

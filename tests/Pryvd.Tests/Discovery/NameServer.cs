@@ -33,8 +33,8 @@ internal sealed class NameServer : IDisposable
         {
             while (true)
             {
-                var asked = await _socket.ReceiveAsync();
-                await _socket.SendAsync(Answer(asked.Buffer), asked.RemoteEndPoint);
+                var query = await _socket.ReceiveAsync();
+                await _socket.SendAsync(Answer(query.Buffer), query.RemoteEndPoint);
             }
         }
         catch (Exception end) when (end is ObjectDisposedException or SocketException)

@@ -22,54 +22,54 @@ public sealed class SourcesTests : IAsyncLifetime
     public async Task DisposeAsync() => await _lab.DisposeAsync();
 
     [Fact]
-    public async Task A_file_is_read_and_its_absence_is_said()
+    public async Task A_file_is_read_and_a_missing_file_is_reported()
     {
         var path = Path.Combine(_lab.Folder, "machines");
-        Assert.Contains("machines", (await Ask("file", path)).Problem, StringComparison.Ordinal);
+        Assert.Contains("machines", (await Query("file", path)).Error, StringComparison.Ordinal);
 
         await File.WriteAllTextAsync(path, Machines);
-        Assert.Equal(["n1", "n2"], Names(await Ask("file", path)));
-        Assert.NotEmpty((await Ask("file", _lab.Folder)).Problem);
+        Assert.Equal(["n1", "n2"], Names(await Query("file", path)));
+        Assert.NotEmpty((await Query("file", _lab.Folder)).Error);
     }
 
     [Fact]
-    public async Task A_file_that_hangs_is_given_up_and_read_again_later()
+    public async Task A_file_that_hangs_times_out_and_is_read_again_later()
     {
         var path = Path.Combine(_lab.Folder, "pipe");
-        using (var made = System.Diagnostics.Process.Start("mkfifo", path))
+        using (var mkfifo = System.Diagnostics.Process.Start("mkfifo", path))
         {
-            await made.WaitForExitAsync();
+            await mkfifo.WaitForExitAsync();
         }
 
-        var sources = new Sources(Run) { Patience = TimeSpan.FromMilliseconds(200) };
-        Assert.Contains("no answer within 0.2 s", (await sources.AskAsync(Source("file", path), CancellationToken.None)).Problem, StringComparison.Ordinal);
-        Assert.Contains("no answer within 0.2 s", (await sources.AskAsync(Source("file", path), CancellationToken.None)).Problem, StringComparison.Ordinal);
+        var sources = new Sources(Run) { QueryTimeout = TimeSpan.FromMilliseconds(200) };
+        Assert.Contains("no answer within 0.2 s", (await sources.QueryAsync(Source("file", path), CancellationToken.None)).Error, StringComparison.Ordinal);
+        Assert.Contains("no answer within 0.2 s", (await sources.QueryAsync(Source("file", path), CancellationToken.None)).Error, StringComparison.Ordinal);
 
         await File.WriteAllTextAsync(path, Machines);
-        await Api.Within.UntilAsync(async () => Names(await sources.AskAsync(Source("file", path), CancellationToken.None)) is ["n1", "n2"]);
+        await Api.Within.UntilAsync(async () => Names(await sources.QueryAsync(Source("file", path), CancellationToken.None)) is ["n1", "n2"]);
     }
 
     [Fact]
-    public async Task A_web_server_is_asked()
+    public async Task A_web_server_is_queried()
     {
         using var server = WebServer(context => Reply(context, context.Request.Url!.AbsolutePath == "/machines" ? 200 : 404, """[{"name": "n1", "address": "10.0.0.1"}, "n2"]"""), out var address);
 
-        Assert.Equal(["n1", "n2"], Names(await Ask("http", address + "machines")));
-        Assert.Contains("404", (await Ask("http", address + "other")).Problem, StringComparison.Ordinal);
+        Assert.Equal(["n1", "n2"], Names(await Query("http", address + "machines")));
+        Assert.Contains("404", (await Query("http", address + "other")).Error, StringComparison.Ordinal);
         server.Close();
-        Assert.Contains("refused", (await Ask("http", address + "machines")).Problem, StringComparison.Ordinal);
-        Assert.NotEmpty((await Ask("http", "http://:::/")).Problem);
+        Assert.Contains("refused", (await Query("http", address + "machines")).Error, StringComparison.Ordinal);
+        Assert.NotEmpty((await Query("http", "http://:::/")).Error);
     }
 
     [Fact]
-    public async Task A_web_server_that_never_ends_its_answer_is_given_up()
+    public async Task A_web_server_that_never_finishes_its_response_times_out()
     {
         using var server = WebServer(context => context.Response.OutputStream.Write("n1\n"u8), out var address);
 
-        var listing = await new Sources(Run) { Patience = TimeSpan.FromMilliseconds(500) }.AskAsync(Source("http", address), CancellationToken.None);
+        var listing = await new Sources(Run) { QueryTimeout = TimeSpan.FromMilliseconds(500) }.QueryAsync(Source("http", address), CancellationToken.None);
 
         Assert.Empty(listing.Machines);
-        Assert.Contains("no answer within 0.5 s", listing.Problem, StringComparison.Ordinal);
+        Assert.Contains("no answer within 0.5 s", listing.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -77,26 +77,26 @@ public sealed class SourcesTests : IAsyncLifetime
     {
         using var server = new NameServer("_pryvd._tcp.example.test", ("n2.example.test", 7411), ("n1.example.test", 7412));
 
-        var found = await AskDns("_pryvd._tcp.example.test", server.Address);
+        var found = await QueryDns("_pryvd._tcp.example.test", server.Address);
         Assert.Equal([("n1", "n1.example.test:7412"), ("n2", "n2.example.test:7411")], found.Machines.Select(machine => (machine.Name, machine.Address)));
-        Assert.Equal("", found.Problem);
-        Assert.NotEmpty((await AskDns("_other._tcp.example.test", server.Address)).Problem);
-        Assert.Contains("is not a valid DNS name", (await AskDns(new string('a', 64) + ".test", server.Address)).Problem, StringComparison.Ordinal);
-        Assert.Contains("is not a valid name server", (await AskDns("_pryvd._tcp.example.test", "ns1")).Problem, StringComparison.Ordinal);
+        Assert.Equal("", found.Error);
+        Assert.NotEmpty((await QueryDns("_other._tcp.example.test", server.Address)).Error);
+        Assert.Contains("is not a valid DNS name", (await QueryDns(new string('a', 64) + ".test", server.Address)).Error, StringComparison.Ordinal);
+        Assert.Contains("is not a valid name server", (await QueryDns("_pryvd._tcp.example.test", "ns1")).Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_name_server_that_is_silent_is_given_up()
+    public async Task An_unresponsive_name_server_times_out()
     {
-        using var silent = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));
-        var source = DnsSource("_x._tcp.example.test", silent.Client.LocalEndPoint!.ToString()!);
-        var sources = new Sources(Run) { Patience = TimeSpan.FromSeconds(2) };
+        using var unresponsive = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));
+        var source = DnsSource("_x._tcp.example.test", unresponsive.Client.LocalEndPoint!.ToString()!);
+        var sources = new Sources(Run) { QueryTimeout = TimeSpan.FromSeconds(2) };
 
-        var listing = await sources.AskAsync(source, CancellationToken.None);
+        var listing = await sources.QueryAsync(source, CancellationToken.None);
 
         Assert.Empty(listing.Machines);
-        Assert.Equal("no name server gave an answer", listing.Problem);
-        Assert.Equal(listing.Problem, (await sources.AskAsync(source, CancellationToken.None)).Problem);
+        Assert.Equal("no name server gave an answer", listing.Error);
+        Assert.Equal(listing.Error, (await sources.QueryAsync(source, CancellationToken.None)).Error);
     }
 
     [Theory]
@@ -104,16 +104,16 @@ public sealed class SourcesTests : IAsyncLifetime
     [InlineData("echo n1; exit 3", "exited with code 3", "")]
     [InlineData("echo n1; exec sleep 100", "was killed", "")]
     [InlineData("yes machine", "listed twice", "machine")]
-    public async Task A_command_prints_them(string script, string problem, string names)
+    public async Task A_command_lists_machines_on_its_output(string script, string error, string names)
     {
         var program = Path.Combine(_lab.Folder, "machines.sh");
         await File.WriteAllTextAsync(program, "#!/bin/sh\n" + script.Replace("yes machine", "yes machine | head -c 300000", StringComparison.Ordinal) + "\n");
         File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
 
-        var listing = await new Sources(Run) { Patience = TimeSpan.FromSeconds(problem == "was killed" ? 1 : 20) }.AskAsync(Source("command", program), CancellationToken.None);
+        var listing = await new Sources(Run) { QueryTimeout = TimeSpan.FromSeconds(error == "was killed" ? 1 : 20) }.QueryAsync(Source("command", program), CancellationToken.None);
 
         Assert.Equal(names, string.Join(",", Names(listing)));
-        Assert.Contains(problem, listing.Problem, StringComparison.Ordinal);
+        Assert.Contains(error, listing.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -123,23 +123,23 @@ public sealed class SourcesTests : IAsyncLifetime
         await File.WriteAllTextAsync(program, "#!/bin/sh\necho n1\n");
         File.SetUnixFileMode(program, (UnixFileMode)0b111_111_111);
 
-        Assert.Contains("chmod go-w", (await Ask("command", program)).Problem, StringComparison.Ordinal);
-        Assert.Contains("could not be run", (await Ask("command", "/no/such/program")).Problem, StringComparison.Ordinal);
+        Assert.Contains("chmod go-w", (await Query("command", program)).Error, StringComparison.Ordinal);
+        Assert.Contains("could not be run", (await Query("command", "/no/such/program")).Error, StringComparison.Ordinal);
     }
 
-    private Task<(string Output, string? Problem)> Run(IReadOnlyList<string> command, TimeSpan patience, int maxOutput, CancellationToken cancel) =>
-        FactProgram.RunAsync(_lab.Driver, command, patience, maxOutput, cancel);
+    private Task<(string Output, string? Problem)> Run(IReadOnlyList<string> command, TimeSpan timeout, int maxOutput, CancellationToken cancel) =>
+        HostCommand.RunAsync(_lab.Driver, command, timeout, maxOutput, cancel);
 
-    private Task<Listing> Ask(string kind, string place) => new Sources(Run).AskAsync(Source(kind, place), CancellationToken.None);
+    private Task<DiscoveryResult> Query(string kind, string location) => new Sources(Run).QueryAsync(Source(kind, location), CancellationToken.None);
 
-    private Task<Listing> AskDns(string name, string server) => new Sources(Run).AskAsync(DnsSource(name, server), CancellationToken.None);
+    private Task<DiscoveryResult> QueryDns(string name, string server) => new Sources(Run).QueryAsync(DnsSource(name, server), CancellationToken.None);
 
-    private static SourceSetting Source(string kind, string place) =>
-        SourceJson.Read("x", kind == "command" ? $$"""{"command": ["{{place}}"]}""" : $$"""{"{{kind}}": "{{place}}"}""", 1);
+    private static SourceSetting Source(string kind, string location) =>
+        SourceJson.Read("x", kind == "command" ? $$"""{"command": ["{{location}}"]}""" : $$"""{"{{kind}}": "{{location}}"}""", 1);
 
     private static SourceSetting DnsSource(string name, string server) => SourceJson.Read("x", $$"""{"dns": "{{name}}", "server": "{{server}}"}""", 1);
 
-    private static string[] Names(Listing listing) => [.. listing.Machines.Select(machine => machine.Name)];
+    private static string[] Names(DiscoveryResult listing) => [.. listing.Machines.Select(machine => machine.Name)];
 
     private static HttpListener WebServer(Action<HttpListenerContext> answer, out string address)
     {

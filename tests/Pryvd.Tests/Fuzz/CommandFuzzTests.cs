@@ -21,7 +21,7 @@ public sealed class CommandFuzzTests
         using var there = new Folder();
         using var one = StateStore.Open(here.Path);
         using var other = StateStore.Open(there.Path);
-        var log = RandomLog.Of(random.Next(), Length).Select((entry, i) => i > 0 && random.Next(3) == 0 ? Garbled(entry, random) : entry).ToList();
+        var log = RandomLog.Generate(random.Next(), Length).Select((entry, i) => i > 0 && random.Next(3) == 0 ? Garbled(entry, random) : entry).ToList();
         var applied = one.ApplyBatch(log);
         Assert.Null(applied.Stopped);
         Assert.Empty(applied.Faults);
@@ -39,7 +39,7 @@ public sealed class CommandFuzzTests
     /// </summary>
     private static Entry Garbled(Entry entry, Random random)
     {
-        var bytes = Mutated.Of(entry.Data.ToArray(), random);
+        var bytes = Mutated.From(entry.Data.ToArray(), random);
         try
         {
             var envelope = Pryv.Internal.V1.CommandEnvelope.Parser.ParseFrom(bytes);

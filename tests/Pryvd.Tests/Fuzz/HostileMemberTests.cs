@@ -19,7 +19,7 @@ public sealed class HostileMemberTests
     private static readonly MemberId Hostile = new(0xBAD);
 
     [Fact]
-    public async Task No_message_of_a_member_ends_the_process_but_one_that_breaks_what_Raft_proves()
+    public async Task Only_a_message_that_violates_a_Raft_invariant_stops_the_process()
     {
         var node = await WithHostileMemberAsync();
         try
@@ -69,11 +69,11 @@ public sealed class HostileMemberTests
     private static async Task AttackAsync(TestNode node, Random random)
     {
         var session = (MemberSession)node.Session;
-        var told = await SendAsync(session, node.Host.Address, random);
+        var sent = await SendAsync(session, node.Host.Address, random);
         if (session.Runner.Ended.IsCompleted)
         {
             var failure = await session.Runner.Ended;
-            Assert.True(failure is InvariantException, $"{failure}\nafter {string.Join("\n", told)}");
+            Assert.True(failure is InvariantException, $"{failure}\nafter {string.Join("\n", sent)}");
         }
     }
 
@@ -94,6 +94,6 @@ public sealed class HostileMemberTests
     private static byte[] Bytes(Message message, Random random)
     {
         var bytes = MessageCodec.Encode(message).ToArray();
-        return random.Next(4) == 0 ? Mutated.Of(bytes, random) : bytes;
+        return random.Next(4) == 0 ? Mutated.From(bytes, random) : bytes;
     }
 }

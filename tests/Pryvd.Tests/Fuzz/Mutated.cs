@@ -3,9 +3,9 @@ namespace Pryvd.Tests.Fuzz;
 /// <summary>Corrupts bytes at random, as a failing disk or an attacker would.</summary>
 internal static class Mutated
 {
-    public static byte[] Of(byte[] whole, Random random)
+    public static byte[] From(byte[] original, Random random)
     {
-        var bytes = whole.ToArray();
+        var bytes = original.ToArray();
         for (var changes = 1 + random.Next(4); changes > 0 && bytes.Length > 0; changes--)
         {
             bytes = Change(bytes, random);

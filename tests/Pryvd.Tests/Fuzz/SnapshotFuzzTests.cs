@@ -20,35 +20,35 @@ public sealed class SnapshotFuzzTests : IDisposable
     }
 
     [Fact]
-    public async Task A_snapshot_with_any_bytes_changed_is_what_it_was_or_refused()
+    public async Task A_snapshot_with_any_bytes_changed_yields_the_original_state_or_is_rejected()
     {
-        using var store = Filled();
-        var whole = await File.ReadAllBytesAsync(_source.File("s"));
-        await FuzzRuns.EachAsync(300, random => Judge(store, Mutated.Of(whole, random)));
+        using var store = CreateStoreWithSnapshot();
+        var intact = await File.ReadAllBytesAsync(_source.File("s"));
+        await FuzzRuns.EachAsync(300, random => AssertInstalledOrRejected(store, Mutated.From(intact, random)));
     }
 
     /// <summary>The file is a valid SQLite database but not a valid state.</summary>
     [Fact]
     public async Task A_snapshot_with_any_row_or_table_changed_is_refused_unless_the_state_is_the_same()
     {
-        using var store = Filled();
-        var whole = await File.ReadAllBytesAsync(_source.File("s"));
+        using var store = CreateStoreWithSnapshot();
+        var intact = await File.ReadAllBytesAsync(_source.File("s"));
         await FuzzRuns.EachAsync(100, random =>
         {
-            Change(whole, random);
-            Judge(store, File.ReadAllBytes(_target.File("changed")));
+            Change(intact, random);
+            AssertInstalledOrRejected(store, File.ReadAllBytes(_target.File("changed")));
         });
     }
 
-    private StateStore Filled()
+    private StateStore CreateStoreWithSnapshot()
     {
         var store = StateStore.Open(_source.Path);
-        store.ApplyBatch(RandomLog.Of(9, 200));
+        store.ApplyBatch(RandomLog.Generate(9, 200));
         store.SaveSnapshot(_source.File("s"), CancellationToken.None);
         return store;
     }
 
-    private void Judge(StateStore original, byte[] snapshot)
+    private void AssertInstalledOrRejected(StateStore original, byte[] snapshot)
     {
         using var folder = new Folder();
         using var other = StateStore.Open(folder.Path);
@@ -67,10 +67,10 @@ public sealed class SnapshotFuzzTests : IDisposable
         }
     }
 
-    private void Change(byte[] whole, Random random)
+    private void Change(byte[] intact, Random random)
     {
         var file = _target.File("changed");
-        File.WriteAllBytes(file, whole);
+        File.WriteAllBytes(file, intact);
         using var connection = new SqliteConnection($"Data Source={file};Pooling=False");
         connection.Open();
         Run(connection, Statement(random, Tables(connection)));

@@ -11,7 +11,7 @@ namespace Pryvd.Tests.Fuzz;
 [Trait("Category", "Fuzz")]
 public sealed class YamlFuzzTests
 {
-    private static readonly string[] Pieces =
+    private static readonly string[] Fragments =
     [
         "name: n1\n", "listen: 127.0.0.1:7411\n", "tags:\n  a: b\n", "peers:\n  - x:1\n  - \"y\"\n", "data_dir: /d\n", "- ", ": ", "\n", "  ", "\t", "&a ", "*a ", "!!int ",
         "!<tag:x> ", "|\n  text\n", ">-\n  text\n", "{a: b, c: [1, 2]}", "[", "]", "{", "}", "'", "\"", "\\", "\"\\x41\\u263a\"", "#c\n", "---\n", "...\n", "%YAML 1.9\n", "? ", "<<: ",
@@ -20,11 +20,11 @@ public sealed class YamlFuzzTests
     ];
 
     [Fact]
-    public Task Any_configuration_is_read_or_its_problems_are_said() => FuzzRuns.EachAsync(3000, random =>
+    public Task Any_configuration_is_read_or_its_errors_are_reported() => FuzzRuns.EachAsync(3000, random =>
     {
-        var (settings, problems) = ConfigFile.Read("f", Text(random));
+        var (settings, errors) = ConfigFile.Read("f", Text(random));
         Assert.NotNull(settings);
-        Assert.All(problems, problem => Assert.NotEmpty(problem.Message));
+        Assert.All(errors, error => Assert.NotEmpty(error.Message));
     });
 
     [Fact]
@@ -36,9 +36,9 @@ public sealed class YamlFuzzTests
 
     /// <summary>Half of the inputs are mutations of a valid file, so that the code behind the parser is reached.</summary>
     [Fact]
-    public Task Any_component_file_is_read_or_its_faults_are_told() => FuzzRuns.EachAsync(3000, random =>
+    public Task Any_component_file_is_read_or_its_errors_are_reported() => FuzzRuns.EachAsync(3000, random =>
     {
-        var text = random.Next(2) == 0 ? Text(random) : Encoding.UTF8.GetString(Mutated.Of(Encoding.UTF8.GetBytes(Specs.Files.Full), random));
+        var text = random.Next(2) == 0 ? Text(random) : Encoding.UTF8.GetString(Mutated.From(Encoding.UTF8.GetBytes(Specs.Files.Full), random));
         var (specs, faults) = Specs.Files.Read(text);
         Assert.Equal(specs.Count == 0, faults.Count > 0);
         Assert.All(faults, fault => Assert.True(fault is { Line: > 0, Column: > 0, Message.Length: > 0 }, $"{fault}"));
@@ -48,7 +48,7 @@ public sealed class YamlFuzzTests
 
     private static string Text(Random random)
     {
-        var text = string.Concat(Enumerable.Range(0, random.Next(1, 30)).Select(_ => Pieces[random.Next(Pieces.Length)]));
-        return random.Next(2) == 0 ? text : Encoding.UTF8.GetString(Mutated.Of(Encoding.UTF8.GetBytes(text), random));
+        var text = string.Concat(Enumerable.Range(0, random.Next(1, 30)).Select(_ => Fragments[random.Next(Fragments.Length)]));
+        return random.Next(2) == 0 ? text : Encoding.UTF8.GetString(Mutated.From(Encoding.UTF8.GetBytes(text), random));
     }
 }

@@ -7,7 +7,7 @@ namespace Pryvd.Tests.Guard;
 public sealed class DeathWatchTests
 {
     [Fact]
-    public async Task H4_a_guard_that_ends_by_its_own_failure_leaves_no_leased_run_behind()
+    public async Task H4_a_guard_that_crashes_leaves_no_leased_run_behind()
     {
         using var leased = Process.Start(new ProcessStartInfo("setsid", ["sh", "-c", "echo; exec sleep 1000"]) { RedirectStandardOutput = true })!;
 
@@ -15,7 +15,7 @@ public sealed class DeathWatchTests
         await leased.StandardOutput.ReadLineAsync();
         using (var watch = new DeathWatch())
         {
-            watch.Ready();
+            watch.EnsureStarted();
             watch.Add(leased.Id);
         }
 

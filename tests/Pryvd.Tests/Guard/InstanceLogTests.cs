@@ -7,7 +7,7 @@ namespace Pryvd.Tests.Guard;
 public sealed class InstanceLogTests
 {
     [Fact]
-    public void A_file_that_was_deleted_to_make_room_is_made_anew_and_no_line_is_lost()
+    public void A_file_that_was_deleted_to_free_space_is_recreated_and_no_line_is_lost()
     {
         using var folder = new Folder();
         using var log = new InstanceLog(folder.Path, fileBytes: 1 << 20, files: 2);

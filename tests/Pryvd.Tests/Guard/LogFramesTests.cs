@@ -6,26 +6,26 @@ namespace Pryvd.Tests.Guard;
 public sealed class LogFramesTests
 {
     [Fact]
-    public void A_line_of_a_terminal_comes_whole_also_without_an_end_and_however_long()
+    public void Terminal_lines_arrive_completely_even_if_very_long_or_unterminated()
     {
         var bar = new string('x', 3 << 20);
-        var entries = Taken($"1 one\r\n2 {bar}\r\n3 name? ");
+        var entries = Parse($"1 one\r\n2 {bar}\r\n3 name? ");
 
         Assert.Equal(("1 one\n", "3 name? "), (entries[0], entries[^1]));
         Assert.All(entries[1..^1], entry => Assert.StartsWith("2 ", entry, StringComparison.Ordinal));
         Assert.Equal($"{bar}\n", string.Concat(entries[1..^1].Select(entry => entry[2..])));
     }
 
-    private static string[] Taken(string output)
+    private static string[] Parse(string output)
     {
         var (frames, entries) = (new LogFrames(isTerminal: true), new List<string>());
-        var left = Encoding.ASCII.GetBytes(output).AsSpan();
-        while (left.Length > 0)
+        var remaining = Encoding.ASCII.GetBytes(output).AsSpan();
+        while (remaining.Length > 0)
         {
-            var room = frames.Room;
-            var length = Math.Min(room.Length, left.Length);
-            left[..length].CopyTo(room);
-            left = left[length..];
+            var buffer = frames.FreeBuffer;
+            var length = Math.Min(buffer.Length, remaining.Length);
+            remaining[..length].CopyTo(buffer);
+            remaining = remaining[length..];
             frames.Take(length, Keep);
         }
 

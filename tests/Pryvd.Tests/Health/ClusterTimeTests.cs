@@ -33,7 +33,7 @@ public sealed class ClusterTimeTests
     }
 
     [Fact]
-    public void Clocks_that_stay_ahead_for_an_hour_are_right()
+    public void Clocks_that_stay_ahead_for_an_hour_are_trusted()
     {
         After(1_000, 400 * Day);
         Assert.Equal(Start + 1_000 + Hour + (400 * Day), After(Hour, 400 * Day));
@@ -44,7 +44,7 @@ public sealed class ClusterTimeTests
         Assert.Equal(Start + (3 * Day), After(0, 3 * Day));
 
     [Fact]
-    public void Time_that_is_ahead_of_the_clocks_goes_on_more_slowly_until_they_have_caught_up()
+    public void Time_that_is_ahead_of_the_clocks_advances_more_slowly_until_they_have_caught_up()
     {
         After(0, Hour);
         After(0);
@@ -67,20 +67,20 @@ public sealed class ClusterTimeTests
     [InlineData(-3650)]
     [InlineData(400)]
     [InlineData(1)]
-    public void One_wrong_clock_of_three_says_nothing(int days) => Assert.Equal(Start + 1_000, After(1_000, days * Day, 0, 0));
+    public void One_wrong_clock_of_three_is_ignored(int days) => Assert.Equal(Start + 1_000, After(1_000, days * Day, 0, 0));
 
     [Fact]
     public void Of_two_clocks_the_one_that_fits_is_followed() => Assert.Equal(Start + 1_000, After(1_000, 2 * Day, 0));
 
     [Fact]
-    public void Time_goes_on_from_the_last_command()
+    public void Time_continues_from_the_last_command()
     {
         _appliedMs = Start + (30 * Day);
         Assert.Equal(_appliedMs, After(1_000));
     }
 
     [Fact]
-    public void A_time_before_there_was_any_cluster_is_left_at_once()
+    public void An_implausibly_old_time_is_corrected_at_once()
     {
         _time = new ClusterTime(Start - (3650 * Day), TimeSpan.Zero);
         Assert.Equal(Start, After(0));
@@ -89,11 +89,11 @@ public sealed class ClusterTimeTests
     /// <summary>
     /// Advances time by the given duration, with node clocks at the given offsets, and returns the cluster time.
     /// </summary>
-    private long After(long passedMs, params long[] offMs)
+    private long After(long passedMs, params long[] offsetsMs)
     {
         _passed += passedMs;
         var now = TimeSpan.FromMilliseconds(_passed);
-        _time = _time.Follow((offMs.Length == 0 ? [0] : offMs).Select(off => Start + _passed + off), _appliedMs, now);
+        _time = _time.Follow((offsetsMs.Length == 0 ? [0] : offsetsMs).Select(offset => Start + _passed + offset), _appliedMs, now);
         return _time.NowMs(now);
     }
 }

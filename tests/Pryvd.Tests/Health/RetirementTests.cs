@@ -23,7 +23,7 @@ public sealed class RetirementTests
         Assert.Equal(isDue, Retirement.IsDue(after, TimeSpan.FromMinutes(dead), TimeSpan.FromMinutes(missed)));
 
     [Fact]
-    public void A_node_without_a_vote_or_data_is_gone_for_good() => Assert.Null(Retirement.Obstacle(Cluster(5, dead: 1).State, Node("n0"), votes: false));
+    public void A_node_without_a_vote_or_data_can_be_retired() => Assert.Null(Retirement.Obstacle(Cluster(5, dead: 1).State, Node("n0"), votes: false));
 
     [Fact]
     public void A_node_that_votes_is_kept_because_no_other_could_take_its_place() =>
@@ -34,7 +34,7 @@ public sealed class RetirementTests
     [InlineData(5, 4, false)]
     [InlineData(50, 10, true)]
     [InlineData(50, 11, false)]
-    public void While_a_large_part_is_silent_nobody_is_retired(int nodes, int dead, bool isRetired) =>
+    public void No_node_is_retired_while_many_are_unresponsive(int nodes, int dead, bool isRetired) =>
         Assert.Equal(isRetired, Retirement.Obstacle(Cluster(nodes, dead).State, Node("n0"), votes: false) is null);
 
     [Theory]
@@ -44,9 +44,9 @@ public sealed class RetirementTests
     public void A_node_with_data_that_waits_for_it_is_kept(HomePolicy home, bool isMade, bool isRetired)
     {
         var world = Cluster(5, dead: 1);
-        var spec = MakeRunning.Spec("core") with { Home = home };
+        var spec = ComponentCommandBuilder.Spec("core") with { Home = home };
         world.PutComponent(spec);
-        var held = new Assignment
+        var assignment = new Assignment
         {
             Instance = new InstanceId("core", 0),
             Node = Node("n0").Id,
@@ -61,7 +61,7 @@ public sealed class RetirementTests
             Reason = "",
             Changed = default,
         };
-        var state = world.State with { Running = world.State.Running with { Assignments = world.State.Running.Assignments.Put(held) } };
+        var state = world.State with { Running = world.State.Running with { Assignments = world.State.Running.Assignments.Put(assignment) } };
 
         var obstacle = Retirement.Obstacle(state, Node("n0"), votes: false);
 

@@ -14,16 +14,16 @@ public sealed partial class DigTests : IAsyncLifetime
 
     private readonly IPEndPoint _address = FreePort();
     private TestNode _node = null!;
-    private NamePort _port = null!;
+    private DnsServer _port = null!;
 
     public async Task InitializeAsync()
     {
         _node = await TestNode.InitAsync();
-        _port = NamePort.Open(_address, _node.Host, _node.Log.Log);
+        _port = DnsServer.Open(_address, _node.Host, _node.Log.Log);
         await HealthyInstance.PutAsync(_node, "core", "routes: { core.example: http, deep.core.example: http }", 21_000);
         await HealthyInstance.PutAsync(_node, "many", "routes: { many.example: http }", 22_000, Many);
         await new Pryv.V1.Components.ComponentsClient(_node.Channel).ApplyComponentsAsync(
-            new Pryv.V1.ApplyComponentsRequest { Files = { new Pryv.V1.ComponentFile { Name = "x", Yaml = "component: ill\ncommand: [x]\nports: { http: auto }\nroutes: { ill.example: http }" } } }, Ask.InTime);
+            new Pryv.V1.ApplyComponentsRequest { Files = { new Pryv.V1.ComponentFile { Name = "x", Yaml = "component: ill\ncommand: [x]\nports: { http: auto }\nroutes: { ill.example: http }" } } }, TestCalls.WithDeadline);
 
         // The name table may lag briefly behind the state.
         await Within.UntilAsync(async () => (await DigAsync("ill.example")).Contains("NOERROR", StringComparison.Ordinal));
@@ -58,12 +58,12 @@ public sealed partial class DigTests : IAsyncLifetime
     }
 
     [ProgramFact("dig")]
-    public async Task Patterns_users_and_texts_have_names_too()
+    public async Task Wildcards_users_and_TXT_records_are_answered_too()
     {
         await HealthyInstance.PutAsync(_node, "home", "routes: { '*.wild.example': http, '{user}.people.example': http }", 23_000);
-        await new Pryv.V1.Users.UsersClient(_node.Channel).AddUsersAsync(new Pryv.V1.AddUsersRequest { Component = "home", Users = { new Pryv.V1.NewUser { Name = "ana", Instance = "home/0" } } }, Ask.InTime);
+        await new Pryv.V1.Users.UsersClient(_node.Channel).AddUsersAsync(new Pryv.V1.AddUsersRequest { Component = "home", Users = { new Pryv.V1.NewUser { Name = "ana", Instance = "home/0" } } }, TestCalls.WithDeadline);
         await new Pryv.V1.Vars.VarsClient(_node.Channel).SetVarsAsync(
-            new Pryv.V1.SetVarsRequest { Scope = "cluster", Vars = { new Pryv.V1.VarAssignment { Key = "dns_txt._acme-challenge.wild.example", Json = "\"one\\ntwo\"" } } }, Ask.InTime);
+            new Pryv.V1.SetVarsRequest { Scope = "cluster", Vars = { new Pryv.V1.VarAssignment { Key = "dns_txt._acme-challenge.wild.example", Json = "\"one\\ntwo\"" } } }, TestCalls.WithDeadline);
         await Within.UntilAsync(async () => Records(await DigAsync("_acme-challenge.wild.example", "TXT")).Count == 2);
 
         Assert.Equal(["_acme-challenge.wild.example. 1 IN TXT \"one\"", "_acme-challenge.wild.example. 1 IN TXT \"two\""], Records(await DigAsync("_acme-challenge.wild.example", "TXT")).Order());
@@ -73,7 +73,7 @@ public sealed partial class DigTests : IAsyncLifetime
     }
 
     [ProgramFact("dig")]
-    public async Task What_does_not_fit_a_datagram_comes_over_TCP()
+    public async Task A_reply_too_large_for_a_datagram_is_served_over_TCP()
     {
         var cut = await DigAsync("many.example", "SRV", "+ignore");
         Assert.Matches(@"flags: [a-z ]*\btc\b", cut);
@@ -95,7 +95,7 @@ public sealed partial class DigTests : IAsyncLifetime
     }
 
     [ProgramFact("dig")]
-    public async Task Idle_connections_give_way_to_one_that_asks()
+    public async Task Idle_connections_do_not_block_a_new_query()
     {
         var idle = new List<TcpClient>();
         for (var i = 0; i < 250; i++)

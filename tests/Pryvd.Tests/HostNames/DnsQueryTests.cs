@@ -16,11 +16,11 @@ public sealed class DnsQueryTests
     ];
 
     [Fact]
-    public void A_question_is_read_with_what_the_asker_can_do()
+    public void A_query_is_parsed_with_its_EDNS_size()
     {
         var query = DnsQuery.Parse(Question)!;
 
-        Assert.Equal(("core.example", DnsType.A, DnsResult.Ok, 4_096), (query.Name, query.Type, query.Problem, query.EdnsSize!.Value));
+        Assert.Equal(("core.example", DnsType.A, DnsResult.Ok, 4_096), (query.Name, query.Type, query.Error, query.EdnsSize!.Value));
     }
 
     [Theory]
@@ -34,12 +34,12 @@ public sealed class DnsQueryTests
     [InlineData(2, 0x28, nameof(DnsResult.NotImplemented))]
     [InlineData(29, 3, nameof(DnsResult.Refused))]
     [InlineData(36, 1, nameof(DnsResult.BadVersion))]
-    public void A_wrong_byte_is_answered_with_what_is_wrong(int at, byte value, string expected)
+    public void A_malformed_query_gets_the_matching_error_code(int at, byte value, string expected)
     {
         var bytes = Question.ToArray();
         bytes[at] = value;
 
-        Assert.Equal(expected, DnsQuery.Parse(bytes)!.Problem.ToString());
+        Assert.Equal(expected, DnsQuery.Parse(bytes)!.Error.ToString());
     }
 
     [Fact]
@@ -56,15 +56,15 @@ public sealed class DnsQueryTests
     [Trait("Category", "Fuzz")]
     public Task Any_bytes_get_a_well_formed_answer_or_none() => FuzzRuns.EachAsync(20_000, random =>
     {
-        var bytes = Mutated.Of(Question, random);
+        var bytes = Mutated.From(Question, random);
         if (DnsQuery.Parse(bytes) is not { } query)
         {
             return;
         }
 
-        var reply = Answering.Of(query, new NameTable(ClusterState.Empty, new Dictionary<string, System.Net.IPAddress[]>(), (_, _) => null), 1).Write(query, DnsReply.LimitOf(query)).Span;
+        var reply = DnsResponder.Answer(query, new NameTable(ClusterState.Empty, new Dictionary<string, System.Net.IPAddress[]>(), (_, _) => null), 1).Write(query, DnsReply.LimitOf(query)).Span;
 
         Assert.Equal(BinaryPrimitives.ReadUInt16BigEndian(bytes), BinaryPrimitives.ReadUInt16BigEndian(reply));
-        Assert.True((reply[2] & 0x80) != 0 && reply.Length <= DnsReply.LargestDatagram);
+        Assert.True((reply[2] & 0x80) != 0 && reply.Length <= DnsReply.MaxDatagramBytes);
     });
 }

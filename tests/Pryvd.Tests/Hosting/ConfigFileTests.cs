@@ -8,11 +8,11 @@ namespace Pryvd.Tests.Hosting;
 public sealed class ConfigFileTests
 {
     [Fact]
-    public void Every_shape_of_value_is_read_with_its_place()
+    public void Every_kind_of_value_is_read_with_its_position()
     {
-        var (settings, problems) = ConfigFile.Read("f", "name: alpha\npeers:\n  - n1:7411\n  - n2\ntags:\n  disk: ssd\n");
+        var (settings, errors) = ConfigFile.Read("f", "name: alpha\npeers:\n  - n1:7411\n  - n2\ntags:\n  disk: ssd\n");
 
-        Assert.Empty(problems);
+        Assert.Empty(errors);
         Assert.Equal(new SettingItem("alpha", "f:1:7"), Assert.Single(settings[0].Items));
         Assert.Equal([new("n1:7411", "f:3:5"), new("n2", "f:4:5")], settings[1].Items);
         Assert.Equal([new SettingItem("disk=ssd", "f:6:3")], settings[2].Items);
@@ -23,12 +23,12 @@ public sealed class ConfigFileTests
     [InlineData("# nothing but a comment\n")]
     [InlineData("---\n")]
     [InlineData("{}\n")]
-    public void An_empty_file_is_a_good_one(string text)
+    public void An_empty_file_is_valid(string text)
     {
-        var (settings, problems) = ConfigFile.Read("f", text);
+        var (settings, errors) = ConfigFile.Read("f", text);
 
         Assert.Empty(settings);
-        Assert.Empty(problems);
+        Assert.Empty(errors);
     }
 
     [Theory]
@@ -46,7 +46,7 @@ public sealed class ConfigFileTests
     [InlineData("- a\n", "f:1:1: the file must hold settings, one 'key: value' per line.")]
     [InlineData("name: &a x\ngroup: *a\n", "f:2:8: 'group' needs one value.")]
     [InlineData("name: x\n---\nname: y\n", "f:2:1: a second document begins here; only one is read.")]
-    public void What_is_wrong_is_said_with_line_and_column(string text, string expected) =>
+    public void An_error_is_reported_with_line_and_column(string text, string expected) =>
         Assert.Equal(expected, Assert.Single(ConfigFile.Read("f", text).Problems).ToString());
 
     [Theory]
@@ -54,16 +54,16 @@ public sealed class ConfigFileTests
     [InlineData("name: @x\n")]
     [InlineData("name: x: y\n")]
     [InlineData("name: \"\\q\"\n")]
-    public void Text_that_is_not_YAML_is_said_to_be(string text)
+    public void Invalid_YAML_is_reported_as_such(string text)
     {
-        var problem = Assert.Single(ConfigFile.Read("f", text).Problems);
+        var error = Assert.Single(ConfigFile.Read("f", text).Problems);
 
-        Assert.Contains("not YAML", problem.Message);
-        Assert.Matches(@"^f:\d+:\d+$", problem.Where);
+        Assert.Contains("not YAML", error.Message);
+        Assert.Matches(@"^f:\d+:\d+$", error.Where);
     }
 
     [Fact]
-    public void All_problems_are_found_not_the_first_alone() =>
+    public void All_errors_are_reported_and_not_only_the_first() =>
         Assert.Equal(3, ConfigFile.Read("f", "a: 1\nname: [x]\npeers: y\ngroup: z\n").Problems.Count);
 
     [Fact]

@@ -8,7 +8,7 @@ public sealed class DaemonConfigurationTests : IDisposable
     private readonly TemporaryFolder folder = new();
 
     [Fact]
-    public void A_flag_wins_over_a_variable_and_that_over_the_file()
+    public void A_flag_overrides_a_variable_which_overrides_the_file()
     {
         var file = Write("group: from-file\nname: from-file\ndatacenter: from-file\n");
         var flags = new Dictionary<string, IReadOnlyList<string>> { ["name"] = ["from-flag"] };
@@ -20,7 +20,7 @@ public sealed class DaemonConfigurationTests : IDisposable
     }
 
     [Fact]
-    public void Variables_give_lists_with_commas_and_the_file_itself()
+    public void Variables_can_give_comma_separated_lists_and_the_path_of_the_file()
     {
         var environment = new Dictionary<string, string>
         {
@@ -43,36 +43,36 @@ public sealed class DaemonConfigurationTests : IDisposable
         Assert.Equal("n1", DaemonConfiguration.Load(folder.In("utf16.yaml"), NoFlags, _ => null).Options!.Name);
 
         File.WriteAllText(folder.In("latin1.yaml"), "name: n1\ndatacenter: Köln\n", System.Text.Encoding.Latin1);
-        Assert.Contains("not UTF-8 text: see line 2", Assert.Single(DaemonConfiguration.Check(folder.In("latin1.yaml")).Problems).Message);
+        Assert.Contains("not UTF-8 text: see line 2", Assert.Single(DaemonConfiguration.Check(folder.In("latin1.yaml")).Errors).Message);
     }
 
     [Fact]
-    public void A_relative_path_is_good_on_the_command_line_and_refused_in_the_file()
+    public void A_relative_path_is_accepted_on_the_command_line_and_rejected_in_the_file()
     {
         var flags = new Dictionary<string, IReadOnlyList<string>> { ["data_dir"] = ["data"] };
         Assert.Equal(Path.GetFullPath("data"), DaemonConfiguration.Load(Write("name: a\n"), flags, _ => null).Options!.DataDir);
 
-        Assert.Contains("absolute", Assert.Single(DaemonConfiguration.Check(Write("data_dir: data\n")).Problems).Message);
+        Assert.Contains("absolute", Assert.Single(DaemonConfiguration.Check(Write("data_dir: data\n")).Errors).Message);
     }
 
     [Fact]
-    public void A_problem_names_its_source()
+    public void An_error_names_its_source()
     {
         var environment = new Dictionary<string, string> { ["PRYVD_LISTEN"] = "x" };
         var flags = new Dictionary<string, IReadOnlyList<string>> { ["tags"] = ["x"] };
         var file = Write("\nlog_level: loud\n");
 
-        var problems = DaemonConfiguration.Load(file, flags, environment.GetValueOrDefault).Problems;
+        var errors = DaemonConfiguration.Load(file, flags, environment.GetValueOrDefault).Errors;
 
-        Assert.Equal(["PRYVD_LISTEN", "--tag", $"{file}:2:12"], problems.Select(p => p.Where));
+        Assert.Equal(["PRYVD_LISTEN", "--tag", $"{file}:2:12"], errors.Select(p => p.Where));
     }
 
     [Fact]
-    public void A_file_that_was_named_must_be_there() =>
-        Assert.Contains("cannot be read", Assert.Single(DaemonConfiguration.Check(folder.In("none.yaml")).Problems).Message);
+    public void An_explicitly_named_file_must_exist() =>
+        Assert.Contains("cannot be read", Assert.Single(DaemonConfiguration.Check(folder.In("none.yaml")).Errors).Message);
 
     [Fact]
-    public void Checking_a_good_file_finds_nothing() => Assert.Empty(DaemonConfiguration.Check(Write("name: a\ntags: {disk: ssd}\n")).Problems);
+    public void Checking_a_good_file_finds_nothing() => Assert.Empty(DaemonConfiguration.Check(Write("name: a\ntags: {disk: ssd}\n")).Errors);
 
     [Fact]
     public void Flags_and_variables_follow_from_the_keys()

@@ -9,10 +9,10 @@ public sealed class DataFolderTests : IDisposable
     private readonly TemporaryFolder folder = new();
 
     [Fact]
-    public void A_folder_is_made_for_its_owner_alone_and_taken_again()
+    public void A_folder_is_created_for_its_owner_only_and_accepted_again()
     {
-        DataFolderGuard.Prepare(folder.In("data"));
-        DataFolderGuard.Prepare(folder.In("data"));
+        DataFolderCheck.Prepare(folder.In("data"));
+        DataFolderCheck.Prepare(folder.In("data"));
 
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(folder.In("data")));
     }
@@ -27,26 +27,26 @@ public sealed class DataFolderTests : IDisposable
         File.SetUnixFileMode(folder.In("data"), (UnixFileMode)mode);
         Directory.CreateSymbolicLink(folder.In("link"), folder.In("data"));
 
-        Assert.Contains("chmod 700", Assert.Throws<StartupException>(() => DataFolderGuard.Prepare(folder.In("data"))).Message, StringComparison.Ordinal);
-        Assert.Contains("chmod 700", Assert.Throws<StartupException>(() => DataFolderGuard.Prepare(folder.In("link"))).Message, StringComparison.Ordinal);
+        Assert.Contains("chmod 700", Assert.Throws<StartupException>(() => DataFolderCheck.Prepare(folder.In("data"))).Message, StringComparison.Ordinal);
+        Assert.Contains("chmod 700", Assert.Throws<StartupException>(() => DataFolderCheck.Prepare(folder.In("link"))).Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_folder_that_others_may_only_pass_through_is_taken()
+    public void A_folder_that_others_may_only_traverse_is_accepted()
     {
         Directory.CreateDirectory(folder.In("data"));
         File.SetUnixFileMode(folder.In("data"), (UnixFileMode)0b111_001_001);
 
-        DataFolderGuard.Prepare(folder.In("data"));
+        DataFolderCheck.Prepare(folder.In("data"));
     }
 
     [Fact]
-    public void A_folder_of_somebody_else_is_refused()
+    public void A_folder_owned_by_another_user_is_rejected()
     {
-        var facts = new FileFacts(1000, 1000, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        var stat = new FileStat(1000, 1000, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
 
-        Assert.Contains("chown -R 7 /d", DataFolderGuard.Refusal("/d", facts, 7)!, StringComparison.Ordinal);
-        Assert.Null(DataFolderGuard.Refusal("/d", facts, 1000));
+        Assert.Contains("chown -R 7 /d", DataFolderCheck.FindError("/d", stat, 7)!, StringComparison.Ordinal);
+        Assert.Null(DataFolderCheck.FindError("/d", stat, 1000));
     }
 
     [Fact]
@@ -60,16 +60,16 @@ public sealed class DataFolderTests : IDisposable
 
     [Fact]
     [Trait("requirement", "M13")]
-    public void M13_data_of_a_newer_form_is_refused_unchanged_and_both_ways_out_are_named()
+    public void M13_data_in_a_newer_format_is_rejected_unchanged_and_both_remedies_are_named()
     {
-        var mark = $$"""{"format":{{DataVersion.Format + 1}},"program":"9.9.9"}""";
-        File.WriteAllText(folder.In("version"), mark);
+        var marker = $$"""{"format":{{DataVersion.Format + 1}},"program":"9.9.9"}""";
+        File.WriteAllText(folder.In("version"), marker);
 
-        var refusal = Assert.Throws<StartupException>(() => DataVersion.Claim(folder.Path, "1.0.0")).Message;
+        var message = Assert.Throws<StartupException>(() => DataVersion.Claim(folder.Path, "1.0.0")).Message;
 
-        Assert.Contains("Install pryvd 9.9.9", refusal, StringComparison.Ordinal);
-        Assert.Contains("To go back to 1.0.0", refusal, StringComparison.Ordinal);
-        Assert.Equal(mark, File.ReadAllText(folder.In("version")));
+        Assert.Contains("Install pryvd 9.9.9", message, StringComparison.Ordinal);
+        Assert.Contains("To go back to 1.0.0", message, StringComparison.Ordinal);
+        Assert.Equal(marker, File.ReadAllText(folder.In("version")));
     }
 
     [Theory]
@@ -80,7 +80,7 @@ public sealed class DataFolderTests : IDisposable
     [InlineData("""{"format":"one","program":"1.0.0"}""")]
     [InlineData("""{"format":1}""")]
     [InlineData("""{"format":99999999999,"program":"1.0.0"}""")]
-    public void A_damaged_mark_is_refused(string content)
+    public void A_damaged_version_marker_is_rejected(string content)
     {
         File.WriteAllText(folder.In("version"), content);
 

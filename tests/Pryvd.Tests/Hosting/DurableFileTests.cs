@@ -10,7 +10,7 @@ public sealed class DurableFileTests : IDisposable
     private readonly TemporaryFolder folder = new();
 
     [Fact]
-    public void A_file_is_replaced_whole_and_with_its_mode()
+    public void A_file_is_replaced_atomically_with_its_mode()
     {
         DurableFile.Write(folder.In("f"), "one"u8, UnixFileMode.UserRead);
         DurableFile.Write(folder.In("f"), "second"u8, OwnerOnly);
@@ -21,7 +21,7 @@ public sealed class DurableFileTests : IDisposable
     }
 
     [Fact]
-    public void What_a_crash_left_of_an_earlier_write_is_no_hindrance()
+    public void A_temporary_file_left_by_a_crash_does_not_block_a_write()
     {
         File.WriteAllText(folder.In("f.tmp"), "half");
         DurableFile.Write(folder.In("f"), "whole"u8, OwnerOnly);
@@ -30,7 +30,7 @@ public sealed class DurableFileTests : IDisposable
     }
 
     [Fact]
-    public void A_folder_that_is_not_there_is_an_error_with_its_name()
+    public void A_missing_folder_is_an_error_with_its_name()
     {
         Assert.Throws<DirectoryNotFoundException>(() => DurableFile.Write(folder.In("no/f"), "x"u8, OwnerOnly));
         var e = Assert.Throws<IOException>(() => DurableFile.Flush(folder.In("no")));

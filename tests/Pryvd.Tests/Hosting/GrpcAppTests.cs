@@ -19,7 +19,7 @@ namespace Pryvd.Tests.Hosting;
 /// <summary>The daemon's gRPC host stops on request and tells callers why their calls failed.</summary>
 public sealed class GrpcAppTests : IAsyncLifetime
 {
-    private static readonly HealthCheckRequest Ask = new();
+    private static readonly HealthCheckRequest Request = new();
 
     private readonly TemporaryFolder _folder = new();
     private readonly FaultyHealth _health = new();
@@ -43,10 +43,10 @@ public sealed class GrpcAppTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_stop_ends_streams_with_the_reason_and_takes_no_more_calls()
+    public async Task A_stop_ends_streams_with_the_reason_and_accepts_no_more_calls()
     {
         var client = new HealthClient(_channel);
-        using var watch = client.Watch(Ask);
+        using var watch = client.Watch(Request);
         Assert.True(await watch.ResponseStream.MoveNext(default));
         var next = watch.ResponseStream.MoveNext(default);
 
@@ -55,35 +55,35 @@ public sealed class GrpcAppTests : IAsyncLifetime
         var ended = await Assert.ThrowsAsync<RpcException>(() => next);
         Assert.Equal(StatusCode.Unavailable, ended.StatusCode);
         Assert.Contains("is stopping", ended.Status.Detail, StringComparison.Ordinal);
-        Assert.True(LostCall.Is(await Assert.ThrowsAsync<RpcException>(() => client.CheckAsync(Ask).ResponseAsync)));
+        Assert.True(ConnectionFailure.Is(await Assert.ThrowsAsync<RpcException>(() => client.CheckAsync(Request).ResponseAsync)));
     }
 
     [Fact]
-    public async Task The_fault_of_a_handler_is_for_the_log_and_not_for_the_caller()
+    public async Task An_exception_in_a_handler_is_logged_and_hidden_from_the_caller()
     {
         _health.Fault = new InvalidOperationException("a secret");
 
-        var failed = await Assert.ThrowsAsync<RpcException>(() => new HealthClient(_channel).CheckAsync(Ask).ResponseAsync);
+        var failed = await Assert.ThrowsAsync<RpcException>(() => new HealthClient(_channel).CheckAsync(Request).ResponseAsync);
 
         Assert.Equal(StatusCode.Unknown, failed.StatusCode);
         Assert.DoesNotContain("secret", failed.Status.Detail, StringComparison.Ordinal);
-        Assert.False(LostCall.Is(failed));
+        Assert.False(ConnectionFailure.Is(failed));
         Assert.Single(_log.Lines, line => line.Contains("a secret", StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task A_refusal_is_told_as_it_is_and_is_no_trouble_of_the_daemon()
+    public async Task A_rejection_reaches_the_caller_unchanged_and_is_not_logged_as_an_error()
     {
         _health.Fault = new RpcException(new Status(StatusCode.NotFound, "100 % größer"));
 
-        var refused = await Assert.ThrowsAsync<RpcException>(() => new HealthClient(_channel).CheckAsync(Ask).ResponseAsync);
+        var rejection = await Assert.ThrowsAsync<RpcException>(() => new HealthClient(_channel).CheckAsync(Request).ResponseAsync);
 
-        Assert.Equal((StatusCode.NotFound, "100 % größer"), (refused.StatusCode, refused.Status.Detail));
+        Assert.Equal((StatusCode.NotFound, "100 % größer"), (rejection.StatusCode, rejection.Status.Detail));
         Assert.All(_log.Lines, line => Assert.Contains("\"level\":\"debug\"", line, StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task An_address_that_is_taken_is_said_at_the_start()
+    public async Task An_address_in_use_is_reported_at_startup()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -96,10 +96,10 @@ public sealed class GrpcAppTests : IAsyncLifetime
 
     private WebApplication Build(Action<KestrelServerOptions> listen)
     {
-        var builder = GrpcApp.Begin(_log.Log, _ => null, maxMessageBytes: 4096);
+        var builder = GrpcApp.CreateBuilder(_log.Log, _ => null, maxMessageBytes: 4096);
         builder.WebHost.ConfigureKestrel(listen);
         builder.Services.AddSingleton(_health);
-        var app = builder.Finish();
+        var app = builder.BuildGrpcApp();
         app.MapGrpcService<FaultyHealth>();
         return app;
     }

@@ -13,21 +13,21 @@ public sealed class LocalSocketTests : IDisposable
 
     private readonly TemporaryFolder folder = new();
 
-    private string Place => folder.In("run/pryvd.sock");
+    private string SocketPath => folder.In("run/pryvd.sock");
 
     [Fact]
     public void A_bound_socket_is_for_owner_and_group_only_and_gone_after_the_stop()
     {
-        using (var file = SocketFile.Take(Place, null))
+        using (var file = SocketFile.Acquire(SocketPath, null))
         {
             using var listening = file.Bind();
-            Assert.Equal(OwnerAndGroup, FileFacts.OfPath(Place)!.Mode);
+            Assert.Equal(OwnerAndGroup, FileStat.FromPath(SocketPath)!.Mode);
             using var client = Connect();
             Assert.True(client.Connected);
         }
 
-        Assert.Null(FileFacts.OfPath(Place));
-        Assert.Null(FileFacts.OfPath(Place + ".new"));
+        Assert.Null(FileStat.FromPath(SocketPath));
+        Assert.Null(FileStat.FromPath(SocketPath + ".new"));
     }
 
     [Fact]
@@ -35,10 +35,10 @@ public sealed class LocalSocketTests : IDisposable
     {
         Directory.CreateDirectory(folder.In("run"));
         using var dead = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        dead.Bind(new UnixDomainSocketEndPoint(Place));
-        File.WriteAllText(Place + ".lock", "4194305\n");
+        dead.Bind(new UnixDomainSocketEndPoint(SocketPath));
+        File.WriteAllText(SocketPath + ".lock", "4194305\n");
 
-        using var file = SocketFile.Take(Place, null);
+        using var file = SocketFile.Acquire(SocketPath, null);
         using var listening = file.Bind();
         using var client = Connect();
 
@@ -48,32 +48,32 @@ public sealed class LocalSocketTests : IDisposable
     [Fact]
     public void A_second_daemon_is_refused_with_the_pid_of_the_first()
     {
-        using var first = SocketFile.Take(Place, null);
+        using var first = SocketFile.Acquire(SocketPath, null);
         using var listening = first.Bind();
 
-        var e = Assert.Throws<StartupException>(() => SocketFile.Take(Place, null));
+        var e = Assert.Throws<StartupException>(() => SocketFile.Acquire(SocketPath, null));
         Assert.Contains($"pid {Environment.ProcessId}", e.Message);
         using var client = Connect();
         Assert.True(client.Connected);
     }
 
     [Fact]
-    public void What_is_no_socket_is_left_alone()
+    public void A_file_that_is_not_a_socket_is_left_alone()
     {
         Directory.CreateDirectory(folder.In("run"));
-        File.WriteAllText(Place, "precious");
+        File.WriteAllText(SocketPath, "precious");
 
-        Assert.Contains("left alone", Assert.Throws<StartupException>(() => SocketFile.Take(Place, null)).Message);
-        Assert.Equal("precious", File.ReadAllText(Place));
+        Assert.Contains("left alone", Assert.Throws<StartupException>(() => SocketFile.Acquire(SocketPath, null)).Message);
+        Assert.Equal("precious", File.ReadAllText(SocketPath));
     }
 
     [Fact]
     public void A_group_that_does_not_exist_is_refused_when_it_was_asked_for()
     {
-        using var file = SocketFile.Take(Place, "no-such-group-here");
+        using var file = SocketFile.Acquire(SocketPath, "no-such-group-here");
 
         Assert.Contains("groupadd no-such-group-here", Assert.Throws<StartupException>(file.Bind).Message);
-        Assert.Null(FileFacts.OfPath(Place));
+        Assert.Null(FileStat.FromPath(SocketPath));
     }
 
     [Fact]
@@ -84,14 +84,14 @@ public sealed class LocalSocketTests : IDisposable
     }
 
     [Fact]
-    public void The_kernel_says_who_is_at_the_other_end()
+    public void Peer_credentials_come_from_the_kernel()
     {
-        using var file = SocketFile.Take(Place, null);
+        using var file = SocketFile.Acquire(SocketPath, null);
         using var listening = file.Bind();
         using var client = Connect();
         using var accepted = listening.Accept();
 
-        var peer = PeerCredentials.Of(accepted);
+        var peer = PeerCredentials.FromSocket(accepted);
 
         Assert.Equal((Environment.ProcessId, Libc.EffectiveUser()), (peer.Pid, peer.Uid));
     }
@@ -99,42 +99,42 @@ public sealed class LocalSocketTests : IDisposable
     [Fact]
     public void One_data_folder_has_one_daemon()
     {
-        using (InstanceLock.Take(folder.Path))
+        using (DataFolderLock.Acquire(folder.Path))
         {
-            var e = Assert.Throws<StartupException>(() => InstanceLock.Take(folder.Path));
+            var e = Assert.Throws<StartupException>(() => DataFolderLock.Acquire(folder.Path));
             Assert.Contains($"in use by another pryvd (pid {Environment.ProcessId})", e.Message);
         }
 
-        InstanceLock.Take(folder.Path).Dispose();
+        DataFolderLock.Acquire(folder.Path).Dispose();
     }
 
     [Fact]
     public void A_child_process_does_not_keep_the_lock()
     {
         Process child;
-        using (InstanceLock.Take(folder.Path))
+        using (DataFolderLock.Acquire(folder.Path))
         {
             child = Process.Start(new ProcessStartInfo("sleep", "60") { RedirectStandardOutput = true })!;
         }
 
         using (child)
         {
-            InstanceLock.Take(folder.Path).Dispose();
+            DataFolderLock.Acquire(folder.Path).Dispose();
             child.Kill();
             Assert.True(child.WaitForExit(TimeSpan.FromSeconds(20)));
         }
     }
 
     [Fact]
-    public void A_data_folder_that_is_not_there_is_said_so() =>
-        Assert.Contains("cannot be locked", Assert.Throws<StartupException>(() => InstanceLock.Take(folder.In("none"))).Message);
+    public void A_missing_data_folder_is_reported() =>
+        Assert.Contains("cannot be locked", Assert.Throws<StartupException>(() => DataFolderLock.Acquire(folder.In("none"))).Message);
 
     public void Dispose() => folder.Dispose();
 
     private Socket Connect()
     {
         var client = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        client.Connect(new UnixDomainSocketEndPoint(Place));
+        client.Connect(new UnixDomainSocketEndPoint(SocketPath));
         return client;
     }
 }

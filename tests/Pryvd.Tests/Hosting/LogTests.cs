@@ -27,10 +27,10 @@ public sealed class LogTests
     }
 
     [Fact]
-    public void Entries_for_more_than_debugging_say_so()
+    public void Security_and_audit_entries_have_their_category()
     {
         Assert.Equal("security", Json(log => log.Security("token {Id} refused", "x")).GetProperty("category").GetString());
-        var joined = Json(log => log.Write(new Joined(1000, "n\"2").At(DateTimeOffset.UnixEpoch, LogEventLevel.Information, LogCategory.OfAudit)));
+        var joined = Json(log => log.Write(new Joined(1000, "n\"2").ToLogEvent(DateTimeOffset.UnixEpoch, LogEventLevel.Information, LogCategory.AuditProperty)));
         Assert.Equal(
             """{"time":"1970-01-01T00:00:00.0000000Z","level":"info","category":"audit","message":"uid 1000 joined n\"2","properties":{"Uid":1000}}""",
             joined.GetRawText());
@@ -45,18 +45,18 @@ public sealed class LogTests
             Render(new TextLineFormatter(colours: false), log => log.Security("uid {Uid} joined {Node}", 1000, "n2")));
         Assert.Matches(
             """^\d\d:\d\d:\d\d\.\d{3} info    \[audit\] uid 1000 joined n2\n$""",
-            Render(new TextLineFormatter(colours: false), log => log.Write(new Joined(1000, "n2").At(DateTimeOffset.UnixEpoch, LogEventLevel.Information, LogCategory.OfAudit))));
+            Render(new TextLineFormatter(colours: false), log => log.Write(new Joined(1000, "n2").ToLogEvent(DateTimeOffset.UnixEpoch, LogEventLevel.Information, LogCategory.AuditProperty))));
     }
 
     [Fact]
-    public void An_entry_that_cannot_be_written_leaves_the_others_whole()
+    public void An_entry_that_cannot_be_written_leaves_the_others_intact()
     {
         using var output = new MemoryStream();
         var sink = new BackgroundSink(new JsonLineFormatter(), output.Write);
         using (var log = LogSetup.Configure(new(LogEventLevel.Debug)).WriteTo.Sink(sink).CreateLogger())
         {
             log.Information("one");
-            log.Write(new Broken().At(DateTimeOffset.UnixEpoch, LogEventLevel.Information, LogCategory.OfAudit));
+            log.Write(new Broken().ToLogEvent(DateTimeOffset.UnixEpoch, LogEventLevel.Information, LogCategory.AuditProperty));
             log.Information("two");
         }
 
@@ -66,25 +66,25 @@ public sealed class LogTests
     }
 
     [Fact]
-    public void Nobody_who_logs_waits_for_the_output_and_what_is_left_out_is_counted()
+    public void Logging_never_waits_for_the_output_and_dropped_entries_are_counted()
     {
         const int each = 6_000;
-        using var output = new HeldStream();
+        using var output = new BlockingStream();
         var sink = new BackgroundSink(new TextLineFormatter(colours: false), output.Write);
         using (var log = LogSetup.Configure(new(LogEventLevel.Debug)).WriteTo.Sink(sink).CreateLogger())
         {
             log.Information("first");
-            Assert.True(SpinWait.SpinUntil(() => output.IsAsked, TimeSpan.FromSeconds(60)));
+            Assert.True(SpinWait.SpinUntil(() => output.IsWriteRequested, TimeSpan.FromSeconds(60)));
 
             // From here on the sink is blocked in the output and dequeues nothing.
             var filler = new string('x', 4_000);
             for (var number = 0; number < each; number++)
             {
                 log.Information("debug {Number} {Filler:l}", number, filler);
-                log.Write(new Joined(number, filler).At(DateTimeOffset.UnixEpoch, LogEventLevel.Information, LogCategory.OfAudit));
+                log.Write(new Joined(number, filler).ToLogEvent(DateTimeOffset.UnixEpoch, LogEventLevel.Information, LogCategory.AuditProperty));
             }
 
-            output.LetGo();
+            output.Release();
         }
 
         // Dispose waits only briefly, which may not be enough on a busy machine. The first entry is one write, and all other
@@ -100,15 +100,15 @@ public sealed class LogTests
     }
 
     [Fact]
-    public async Task An_output_that_nobody_reads_does_not_hold_up_the_end()
+    public async Task A_blocked_output_does_not_block_shutdown()
     {
-        var output = new HeldStream();
+        var output = new BlockingStream();
         var sink = new BackgroundSink(new TextLineFormatter(colours: false), output.Write);
         var log = LogSetup.Configure(new(LogEventLevel.Debug)).WriteTo.Sink(sink).CreateLogger();
         log.Information("first");
         await Task.Run(log.Dispose).WaitAsync(TimeSpan.FromSeconds(30));
 
-        output.LetGo();
+        output.Release();
     }
 
     [Theory]
@@ -117,7 +117,7 @@ public sealed class LogTests
     [InlineData("8:123", "pipe:[123]", false)]
     [InlineData("", "socket:[123]", false)]
     public void Priorities_are_for_the_journal_alone(string journalStream, string standardOutput, bool isFor) =>
-        Assert.Equal(isFor, JournalFormatter.IsRead(journalStream, standardOutput));
+        Assert.Equal(isFor, JournalFormatter.IsJournal(journalStream, standardOutput));
 
     [Fact]
     public void Each_line_for_the_journal_begins_with_its_priority()
@@ -133,10 +133,10 @@ public sealed class LogTests
     }
 
     [Fact]
-    public void A_line_for_the_journal_says_each_thing_once()
+    public void A_line_for_the_journal_has_no_redundant_fields()
     {
-        Assert.Equal("<4>port 7411 is slow\n", Render(JournalFormatter.Of(LogFormat.Text), log => log.Warning("port {Port} is slow", 7411)));
-        var line = Render(JournalFormatter.Of(LogFormat.Auto), log => log.ForContext("Rack", "r1").Warning("port {Port} is slow", 7411));
+        Assert.Equal("<4>port 7411 is slow\n", Render(JournalFormatter.Create(LogFormat.Text), log => log.Warning("port {Port} is slow", 7411)));
+        var line = Render(JournalFormatter.Create(LogFormat.Auto), log => log.ForContext("Rack", "r1").Warning("port {Port} is slow", 7411));
         Assert.Matches("""^<4>{"time":"[^"]+","level":"warning","category":"operation","message":"port 7411 is slow","properties":{"Rack":"r1"}}\n$""", line);
     }
 
@@ -155,11 +155,11 @@ public sealed class LogTests
     [InlineData(LogFormat.Auto, false, typeof(JsonLineFormatter))]
     [InlineData(LogFormat.Json, true, typeof(JsonLineFormatter))]
     [InlineData(LogFormat.Text, false, typeof(TextLineFormatter))]
-    public void The_form_follows_the_terminal_unless_told(LogFormat format, bool isTerminal, Type expected) =>
+    public void The_format_depends_on_the_terminal_unless_it_is_set(LogFormat format, bool isTerminal, Type expected) =>
         Assert.IsType(expected, LogSetup.Formatter(format, isTerminal));
 
     [Fact]
-    public void Microsofts_logging_goes_the_same_way_and_its_noise_is_left_out()
+    public void Microsoft_logging_uses_the_same_sink_and_its_noise_is_filtered()
     {
         var text = Render(new JsonLineFormatter(), log =>
         {
@@ -184,14 +184,14 @@ public sealed class LogTests
         return output.ToString();
     }
 
-    private sealed class Joined(int uid, string node) : WholeEntry
+    private sealed class Joined(int uid, string node) : CompactLogEntry
     {
         public override string Message => $"uid {uid} joined {node}";
 
         public override void WriteProperties(TextWriter json) => json.Write($"\"Uid\":{uid}");
     }
 
-    private sealed class Broken : WholeEntry
+    private sealed class Broken : CompactLogEntry
     {
         public override string Message => new('x', 5_000);
 
@@ -199,29 +199,29 @@ public sealed class LogTests
     }
 
     /// <summary>A stream whose writes block until it is released.</summary>
-    private sealed class HeldStream : MemoryStream
+    private sealed class BlockingStream : MemoryStream
     {
-        private readonly ManualResetEventSlim _mayGoOn = new();
+        private readonly ManualResetEventSlim _released = new();
 
         private int _writes;
 
-        public bool IsAsked { get; private set; }
+        public bool IsWriteRequested { get; private set; }
 
         public int Writes => Volatile.Read(ref _writes);
 
-        public void LetGo() => _mayGoOn.Set();
+        public void Release() => _released.Set();
 
         public override void Write(byte[] buffer, int offset, int count)
         {
-            IsAsked = true;
-            _mayGoOn.Wait();
+            IsWriteRequested = true;
+            _released.Wait();
             base.Write(buffer, offset, count);
             Interlocked.Increment(ref _writes);
         }
 
         protected override void Dispose(bool disposing)
         {
-            _mayGoOn.Dispose();
+            _released.Dispose();
             base.Dispose(disposing);
         }
     }

@@ -14,7 +14,7 @@ public sealed class ServiceManagerTests : IDisposable
     private readonly Socket systemd = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 20_000 };
 
     [Fact]
-    public void Each_state_is_said_in_systemds_words()
+    public void Each_state_is_sent_in_the_sd_notify_format()
     {
         var manager = Listen();
 
@@ -36,9 +36,9 @@ public sealed class ServiceManagerTests : IDisposable
     {
         Listen().Ready(new string(character, 100_000));
 
-        var said = Receive();
-        Assert.StartsWith($"READY=1\nSTATUS={character}{character}", said, StringComparison.Ordinal);
-        Assert.EndsWith($"{character}…", said, StringComparison.Ordinal);
+        var message = Receive();
+        Assert.StartsWith($"READY=1\nSTATUS={character}{character}", message, StringComparison.Ordinal);
+        Assert.EndsWith($"{character}…", message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed class ServiceManagerTests : IDisposable
         var name = $"pryvd-test-{Guid.NewGuid():n}";
         systemd.Bind(new UnixDomainSocketEndPoint("\0" + name));
 
-        Notified.By("@" + name).Stopping();
+        ServiceManagerFactory.Create("@" + name).Stopping();
 
         Assert.Equal("STOPPING=1", Receive());
     }
@@ -55,11 +55,11 @@ public sealed class ServiceManagerTests : IDisposable
     [Fact]
     public void Without_systemd_nothing_happens_and_a_dead_socket_does_no_harm()
     {
-        var alone = Notified.By(null);
+        var alone = ServiceManagerFactory.Create(null);
         alone.Ready("x");
         Assert.False(alone.IsEnabled);
 
-        Notified.By(folder.In("nobody")).Ready("x");
+        ServiceManagerFactory.Create(folder.In("nobody")).Ready("x");
     }
 
     [Theory]
@@ -73,16 +73,16 @@ public sealed class ServiceManagerTests : IDisposable
         Assert.Equal(seconds, ServiceManager.IntervalOf(microseconds, pid, 42)?.TotalSeconds);
 
     [Fact]
-    public void There_are_signs_of_life_while_there_is_life()
+    public void The_watchdog_is_fed_only_while_the_daemon_is_alive()
     {
         var manager = Listen(watchdogMicroseconds: "40000");
-        var asked = 0;
+        var checks = 0;
 
-        using (manager.SignLife(() => Interlocked.Increment(ref asked) <= 2, TimeProvider.System))
+        using (manager.StartWatchdog(() => Interlocked.Increment(ref checks) <= 2, TimeProvider.System))
         {
             Assert.Equal("WATCHDOG=1", Receive());
             Assert.Equal("WATCHDOG=1", Receive());
-            Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref asked) > 4, TimeSpan.FromSeconds(20)));
+            Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref checks) > 4, TimeSpan.FromSeconds(20)));
         }
 
         manager.Stopping();
@@ -98,7 +98,7 @@ public sealed class ServiceManagerTests : IDisposable
     private ServiceManager Listen(string? watchdogMicroseconds = null)
     {
         systemd.Bind(new UnixDomainSocketEndPoint(folder.In("notify")));
-        return Notified.By(folder.In("notify"), watchdogMicroseconds);
+        return ServiceManagerFactory.Create(folder.In("notify"), watchdogMicroseconds);
     }
 
     private string Receive()

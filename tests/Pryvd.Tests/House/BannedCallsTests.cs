@@ -9,11 +9,11 @@ namespace Pryvd.Tests.House;
 public sealed class BannedCallsTests
 {
     [Fact]
-    public void The_program_uses_the_replacements_of_calls_that_nobody_may_make()
+    public void The_program_makes_no_banned_calls()
     {
         var banned = File.ReadLines(Path.Combine(Repository.Root, "src/BannedSymbols.txt")).Where(line => line.StartsWith("M:System.IO.", StringComparison.Ordinal)).Select(line => line.Split(';')[0]).ToHashSet();
-        using var program = AssemblyDefinition.ReadAssembly(typeof(Daemon).Assembly.Location);
-        var called = program.MainModule.GetMemberReferences().OfType<MethodReference>().Select(NameOf).ToHashSet();
+        using var assembly = AssemblyDefinition.ReadAssembly(typeof(Daemon).Assembly.Location);
+        var called = assembly.MainModule.GetMemberReferences().OfType<MethodReference>().Select(NameOf).ToHashSet();
 
         Assert.Contains("M:System.IO.Directory.Delete(System.String)", called);
         Assert.NotEmpty(banned);

@@ -12,39 +12,39 @@ namespace Pryvd.Tests.House;
 public sealed partial class ClientTests
 {
     /// <summary>Namespaces of the folders in which the platform analyzer is disabled.</summary>
-    private static readonly HashSet<string> Silent = [.. File.ReadAllLines(Path.Combine(Repository.Root, ".editorconfig"))
+    private static readonly HashSet<string> Unanalyzed = [.. File.ReadAllLines(Path.Combine(Repository.Root, ".editorconfig"))
         .Zip(File.ReadLines(Path.Combine(Repository.Root, ".editorconfig")).Skip(1)).Where(pair => pair.Second.StartsWith("dotnet_diagnostic.CA1416", StringComparison.Ordinal))
         .SelectMany(pair => Folders().Match(pair.First).Groups[1].Value.Split(',')).Select(folder => $"Pryvd.{folder.Replace('/', '.')}")];
 
     [Fact]
-    public void Commands_reach_what_only_Linux_has_through_guards_alone()
+    public void Commands_reach_Linux_only_code_only_through_platform_checks()
     {
         using var resolver = new DefaultAssemblyResolver();
         resolver.AddSearchDirectory(AppContext.BaseDirectory);
         resolver.AddSearchDirectory(Path.GetDirectoryName(typeof(object).Assembly.Location));
-        using var program = AssemblyDefinition.ReadAssembly(typeof(Daemon).Assembly.Location, new ReaderParameters { AssemblyResolver = resolver });
-        var commands = program.MainModule.GetTypes().Where(type => Outer(type).Namespace.StartsWith("Pryvd.Cli", StringComparison.Ordinal) && !IsMarked(type));
-        var ways = commands.SelectMany(type => type.Methods).Where(method => !method.IsPInvokeImpl).ToDictionary(method => method, _ => (MethodDefinition?)null);
-        var (left, wrong) = (new Queue<MethodDefinition>(ways.Keys), new List<string>());
-        while (left.TryDequeue(out var from))
+        using var assembly = AssemblyDefinition.ReadAssembly(typeof(Daemon).Assembly.Location, new ReaderParameters { AssemblyResolver = resolver });
+        var commands = assembly.MainModule.GetTypes().Where(type => Outer(type).Namespace.StartsWith("Pryvd.Cli", StringComparison.Ordinal) && !HasPlatformAttribute(type));
+        var callers = commands.SelectMany(type => type.Methods).Where(method => !method.IsPInvokeImpl).ToDictionary(method => method, _ => (MethodDefinition?)null);
+        var (pending, violations) = (new Queue<MethodDefinition>(callers.Keys), new List<string>());
+        while (pending.TryDequeue(out var from))
         {
-            foreach (var to in Reached(from).Where(to => !ways.ContainsKey(to)))
+            foreach (var to in Reached(from).Where(to => !callers.ContainsKey(to)))
             {
-                if (IsMarked(to) ? IsSilent(from) : to.IsPInvokeImpl)
+                if (HasPlatformAttribute(to) ? IsUnanalyzed(from) : to.IsPInvokeImpl)
                 {
-                    wrong.Add($"{WayTo(from, ways)} > {to.DeclaringType.Name}.{to.Name}");
+                    violations.Add($"{CallPathTo(from, callers)} > {to.DeclaringType.Name}.{to.Name}");
                 }
-                else if (!IsMarked(to))
+                else if (!HasPlatformAttribute(to))
                 {
-                    ways[to] = from;
-                    left.Enqueue(to);
+                    callers[to] = from;
+                    pending.Enqueue(to);
                 }
             }
         }
 
-        Assert.Contains("Pryvd.Guard", Silent);
-        Assert.Contains(ways.Keys, method => method.DeclaringType.Name == "Restic");
-        Assert.Empty(wrong.Distinct());
+        Assert.Contains("Pryvd.Guard", Unanalyzed);
+        Assert.Contains(callers.Keys, method => method.DeclaringType.Name == "Restic");
+        Assert.Empty(violations.Distinct());
     }
 
     [Theory]
@@ -52,19 +52,19 @@ public sealed partial class ClientTests
     [InlineData("dev", "'pryvd dev' needs Linux")]
     [InlineData("component take-over compose.yaml", "'pryvd component take-over' needs Linux")]
     [InlineData("snapshot inspect x.snapshot", "'pryvd snapshot inspect' needs Linux")]
-    public async Task Without_a_daemon_of_its_own_the_client_says_which_commands_need_Linux(string line, string said)
+    public async Task Without_a_daemon_of_its_own_the_client_says_which_commands_need_Linux(string line, string expected)
     {
         var run = new CliRun(null) { IsClient = true };
 
-        Assert.Equal(ExitCode.Failed, await run.Go(line.Split(' ')));
+        Assert.Equal(ExitCode.Failed, await run.ExecuteAsync(line.Split(' ')));
 
-        Assert.StartsWith($"error: {said}", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith($"error: {expected}", run.Error.ToString(), StringComparison.Ordinal);
     }
 
-    private static string WayTo(MethodDefinition method, Dictionary<MethodDefinition, MethodDefinition?> ways) =>
-        (ways[method] is { } before ? $"{WayTo(before, ways)} > " : "") + $"{Outer(method.DeclaringType).Name}.{method.Name}";
+    private static string CallPathTo(MethodDefinition method, Dictionary<MethodDefinition, MethodDefinition?> callers) =>
+        (callers[method] is { } before ? $"{CallPathTo(before, callers)} > " : "") + $"{Outer(method.DeclaringType).Name}.{method.Name}";
 
-    private static bool IsSilent(MethodDefinition method) => Outer(method.DeclaringType).Namespace is var own && Silent.Any(folder => own == folder || own.StartsWith($"{folder}.", StringComparison.Ordinal));
+    private static bool IsUnanalyzed(MethodDefinition method) => Outer(method.DeclaringType).Namespace is var own && Unanalyzed.Any(folder => own == folder || own.StartsWith($"{folder}.", StringComparison.Ordinal));
 
     /// <summary>
     /// Returns the methods that a method can reach: those it calls, the virtual methods of objects that it creates, and its async
@@ -81,11 +81,11 @@ public sealed partial class ClientTests
 
     private static bool IsOwn(TypeReference type) => type.GetElementType().Scope.Name is "pryvd.dll" or "Pryv.Consensus" or "Pryv.Consensus.dll";
 
-    private static bool IsMarked(MethodDefinition method) => IsMarked((ICustomAttributeProvider)method) || IsMarked(method.DeclaringType);
+    private static bool HasPlatformAttribute(MethodDefinition method) => HasPlatformAttribute((ICustomAttributeProvider)method) || HasPlatformAttribute(method.DeclaringType);
 
-    private static bool IsMarked(TypeDefinition type) => IsMarked((ICustomAttributeProvider)type) || (type.DeclaringType is { } outer && IsMarked(outer));
+    private static bool HasPlatformAttribute(TypeDefinition type) => HasPlatformAttribute((ICustomAttributeProvider)type) || (type.DeclaringType is { } outer && HasPlatformAttribute(outer));
 
-    private static bool IsMarked(ICustomAttributeProvider code) => code.CustomAttributes.Any(mark => mark.AttributeType.Name is "SupportedOSPlatformAttribute" or "UnsupportedOSPlatformAttribute");
+    private static bool HasPlatformAttribute(ICustomAttributeProvider code) => code.CustomAttributes.Any(attribute => attribute.AttributeType.Name is "SupportedOSPlatformAttribute" or "UnsupportedOSPlatformAttribute");
 
     private static TypeDefinition Outer(TypeDefinition type) => type.DeclaringType is { } outer ? Outer(outer) : type;
 

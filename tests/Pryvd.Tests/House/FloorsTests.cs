@@ -16,10 +16,10 @@ public sealed partial class FloorsTests
         .ToDictionary(folder => folder.Value, folder => folder.row, StringComparer.Ordinal);
 
     [Fact]
-    public void A_folder_uses_only_folders_on_lower_floors()
+    public void A_folder_uses_only_folders_in_lower_layers()
     {
-        using var program = AssemblyDefinition.ReadAssembly(typeof(Daemon).Assembly.Location);
-        var uses = program.MainModule.Types.SelectMany(Uses).ToHashSet();
+        using var assembly = AssemblyDefinition.ReadAssembly(typeof(Daemon).Assembly.Location);
+        var uses = assembly.MainModule.Types.SelectMany(Uses).ToHashSet();
 
         Assert.Subset(Floors.Keys.ToHashSet(), uses.Select(use => use.From).ToHashSet());
         Assert.Empty(uses.Where(use => Floors[use.From] >= Floors[use.To]).Select(use => $"{use.By} in {use.From} uses {use.Type} in {use.To}").Order(StringComparer.Ordinal));
@@ -27,8 +27,8 @@ public sealed partial class FloorsTests
     }
 
     private static IEnumerable<Use> Uses(TypeDefinition type) => type.NestedTypes.SelectMany(Uses).Concat(
-        from named in Named(type).SelectMany(Parts)
-        let user = Parts(type).Single()
+        from named in Named(type).SelectMany(TopLevelTypes)
+        let user = TopLevelTypes(type).Single()
         let use = new Use(FolderOf(user), FolderOf(named), user.Name, named.Name)
         where use.From.Length > 0 && use.To.Length > 0 && use.From != use.To
         select use);
@@ -51,12 +51,12 @@ public sealed partial class FloorsTests
     };
 
     /// <summary>Returns the types that a type reference is made of, with nested types replaced by their top-level type.</summary>
-    private static IEnumerable<TypeReference> Parts(TypeReference? type) => type switch
+    private static IEnumerable<TypeReference> TopLevelTypes(TypeReference? type) => type switch
     {
         null or GenericParameter or FunctionPointerType => [],
-        GenericInstanceType generic => [.. Parts(generic.ElementType), .. generic.GenericArguments.SelectMany(Parts)],
-        TypeSpecification made => Parts(made.ElementType),
-        { DeclaringType: { } outer } => Parts(outer),
+        GenericInstanceType generic => [.. TopLevelTypes(generic.ElementType), .. generic.GenericArguments.SelectMany(TopLevelTypes)],
+        TypeSpecification specification => TopLevelTypes(specification.ElementType),
+        { DeclaringType: { } outer } => TopLevelTypes(outer),
         _ => [type],
     };
 

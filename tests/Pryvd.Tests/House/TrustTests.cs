@@ -22,12 +22,12 @@ public sealed partial class TrustTests
         [.. Numbered("", 17), .. Numbered("M", 14), .. Numbered("O", 7), .. Numbered("R", 14), .. Numbered("H", 6), .. Numbered("S", 11), .. Numbered("T", 5), .. Numbered("V", 7), .. Numbered("G", 6)];
 
     [Fact]
-    public void Every_promise_stands_once_in_order() =>
+    public void Every_promise_appears_once_and_in_order() =>
         Assert.Equal(Ids, Rows().Matches(Promises).Select(row => row.Groups["id"].Value));
 
     [Fact]
     public void Every_promise_names_a_test_or_says_that_it_is_not_built() =>
-        Assert.All(Rows().Matches(Promises), row => Assert.Matches(HeldBy(), row.Groups["held"].Value));
+        Assert.All(Rows().Matches(Promises), row => Assert.Matches(CoveredBy(), row.Groups["held"].Value));
 
     [Fact]
     public void Every_test_that_a_page_names_exists()
@@ -57,7 +57,7 @@ public sealed partial class TrustTests
         Assert.Empty(missing);
     }
 
-    private static IEnumerable<string> Numbered(string letter, int count) => Enumerable.Range(1, count).Select(number => $"{letter}{number}");
+    private static IEnumerable<string> Numbered(string prefix, int count) => Enumerable.Range(1, count).Select(number => $"{prefix}{number}");
 
     private static string Read(string page) => File.ReadAllText(Path.Combine(Repository.Root, page));
 
@@ -71,7 +71,7 @@ public sealed partial class TrustTests
     private static partial Regex Rows();
 
     [GeneratedRegex(@"`(\w+Tests|tests/)|not built yet")]
-    private static partial Regex HeldBy();
+    private static partial Regex CoveredBy();
 
     [GeneratedRegex(@"\bclass (\w+)")]
     private static partial Regex Declared();

@@ -44,7 +44,7 @@ public sealed class ClusterAuthorityTests
     }
 
     [Fact]
-    public void A_certificate_is_backdated_by_half_a_month_and_ends_when_told()
+    public void A_certificate_is_backdated_by_half_a_month_and_expires_as_requested()
     {
         using var cluster = new TestCluster();
         using var certificate = cluster.Node("n1", validity: TimeSpan.FromHours(2));
@@ -64,13 +64,13 @@ public sealed class ClusterAuthorityTests
     }
 
     [Fact]
-    public void The_key_hash_is_that_of_the_request_so_that_a_retry_is_known()
+    public void The_key_hash_is_that_of_the_request_so_that_a_retry_is_recognized()
     {
         using var cluster = new TestCluster();
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
-        var first = cluster.Authority.Issue(NodeRequest.Create(key), cluster.Name("n1"), Month, cluster.Clock.Now);
-        var second = cluster.Authority.Issue(NodeRequest.Create(key), cluster.Name("n1"), Month, cluster.Clock.Now);
+        var first = cluster.Authority.Issue(NodeCertificateRequest.Create(key), cluster.Name("n1"), Month, cluster.Clock.Now);
+        var second = cluster.Authority.Issue(NodeCertificateRequest.Create(key), cluster.Name("n1"), Month, cluster.Clock.Now);
 
         Assert.Equal(first.KeyHash, second.KeyHash);
         Assert.Equal(SHA256.HashData(key.ExportSubjectPublicKeyInfo()), first.KeyHash);
@@ -81,7 +81,7 @@ public sealed class ClusterAuthorityTests
     {
         using var cluster = new TestCluster();
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = NodeRequest.Create(key);
+        var request = NodeCertificateRequest.Create(key);
         request[^1] ^= 1;
 
         var e = Assert.Throws<IdentityException>(
@@ -93,12 +93,12 @@ public sealed class ClusterAuthorityTests
     public void A_request_with_any_bit_changed_is_refused()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = NodeRequest.Create(key);
+        var request = NodeCertificateRequest.Create(key);
         for (var bit = 0; bit < 8 * request.Length; bit++)
         {
             var changed = request.ToArray();
             changed[bit / 8] ^= (byte)(1 << (bit % 8));
-            Assert.Throws<IdentityException>(() => NodeRequest.Read(changed));
+            Assert.Throws<IdentityException>(() => NodeCertificateRequest.Read(changed));
         }
     }
 
@@ -106,29 +106,29 @@ public sealed class ClusterAuthorityTests
     public void A_request_for_another_curve_or_kind_of_key_is_refused()
     {
         using var large = ECDsa.Create(ECCurve.NamedCurves.nistP384);
-        Assert.Throws<IdentityException>(() => NodeRequest.Read(NodeRequest.Create(large)));
+        Assert.Throws<IdentityException>(() => NodeCertificateRequest.Read(NodeCertificateRequest.Create(large)));
 
         using var rsa = RSA.Create(2048);
         var request = new CertificateRequest("CN=x", rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
-        Assert.Throws<IdentityException>(() => NodeRequest.Read(request.CreateSigningRequest()));
+        Assert.Throws<IdentityException>(() => NodeCertificateRequest.Read(request.CreateSigningRequest()));
     }
 
     [Fact]
     public void Rubbish_and_oversized_requests_are_refused()
     {
-        Assert.Throws<IdentityException>(() => NodeRequest.Read([]));
-        Assert.Throws<IdentityException>(() => NodeRequest.Read([1, 2, 3]));
-        Assert.Contains("at most 4096", Assert.Throws<IdentityException>(() => NodeRequest.Read(new byte[5000])).Message);
+        Assert.Throws<IdentityException>(() => NodeCertificateRequest.Read([]));
+        Assert.Throws<IdentityException>(() => NodeCertificateRequest.Read([1, 2, 3]));
+        Assert.Contains("at most 4096", Assert.Throws<IdentityException>(() => NodeCertificateRequest.Read(new byte[5000])).Message);
     }
 
     [Fact]
-    public void An_authority_comes_back_from_custody_and_goes_on_issuing()
+    public void An_authority_loaded_from_its_exported_key_keeps_issuing()
     {
         using var cluster = new TestCluster();
         using var again = ClusterAuthority.Load(cluster.Authority.Certificate.RawData, cluster.Authority.ExportKey());
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
-        var issued = again.Issue(NodeRequest.Create(key), cluster.Name("n2"), Month, cluster.Clock.Now);
+        var issued = again.Issue(NodeCertificateRequest.Create(key), cluster.Name("n2"), Month, cluster.Clock.Now);
         using var certificate = X509CertificateLoader.LoadCertificate(issued.Der);
 
         Assert.True(cluster.Peers.CheckClient(certificate).IsMember);
@@ -145,11 +145,11 @@ public sealed class ClusterAuthorityTests
     }
 
     [Fact]
-    public void It_certifies_nobody_of_another_cluster()
+    public void The_authority_issues_no_certificate_for_another_cluster()
     {
         using var cluster = new TestCluster();
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = NodeRequest.Create(key);
+        var request = NodeCertificateRequest.Create(key);
 
         Assert.Throws<ArgumentException>(
             () => cluster.Authority.Issue(request, new CertifiedName("c2", "n1"), Month, cluster.Clock.Now));

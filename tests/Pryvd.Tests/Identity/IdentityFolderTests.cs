@@ -23,8 +23,8 @@ public sealed class IdentityFolderTests : IDisposable
         Assert.Equal(cluster.Name("n1"), identity.Name);
         Assert.Equal(("blue", "alpha"), (identity.Cluster.ClusterName, identity.Cluster.NodeName));
         Assert.True(identity.Certificate.HasPrivateKey);
-        var sealedValue = Sealing.SealFor(identity.SealingPublicKey, "x"u8, SealContext.ForNode(identity.Name, "test"));
-        Assert.Equal("x"u8, Sealing.Open(identity.SealingKey, sealedValue, SealContext.ForNode(identity.Name, "test")));
+        var sealedValue = PublicKeySealer.SealFor(identity.SealingPublicKey, "x"u8, SealContext.ForNode(identity.Name, "test"));
+        Assert.Equal("x"u8, PublicKeySealer.Open(identity.SealingKey, sealedValue, SealContext.ForNode(identity.Name, "test")));
     }
 
     [Fact]
@@ -32,8 +32,8 @@ public sealed class IdentityFolderTests : IDisposable
     {
         Install();
 
-        Assert.Equal(OwnerOnly, File.GetUnixFileMode(Of("node.key")));
-        Assert.Equal(OwnerOnly, File.GetUnixFileMode(Of("sealing.key")));
+        Assert.Equal(OwnerOnly, File.GetUnixFileMode(PathOf("node.key")));
+        Assert.Equal(OwnerOnly, File.GetUnixFileMode(PathOf("sealing.key")));
         Assert.Equal(OwnerOnly | UnixFileMode.UserExecute, File.GetUnixFileMode(folder.Path));
     }
 
@@ -41,13 +41,13 @@ public sealed class IdentityFolderTests : IDisposable
     [InlineData("node.key", UnixFileMode.GroupRead)]
     [InlineData("node.key", UnixFileMode.OtherRead)]
     [InlineData("sealing.key", UnixFileMode.GroupWrite)]
-    public void A_key_that_is_open_to_others_is_refused(string name, UnixFileMode more)
+    public void A_key_that_is_open_to_others_is_refused(string name, UnixFileMode extraMode)
     {
         Install();
-        File.SetUnixFileMode(Of(name), OwnerOnly | more);
+        File.SetUnixFileMode(PathOf(name), OwnerOnly | extraMode);
 
         var e = Assert.Throws<IdentityException>(folder.Load);
-        Assert.Contains($"chmod 600 {Of(name)}", e.Message);
+        Assert.Contains($"chmod 600 {PathOf(name)}", e.Message);
     }
 
     [Fact]
@@ -61,13 +61,13 @@ public sealed class IdentityFolderTests : IDisposable
     }
 
     [Fact]
-    public void Renewal_takes_up_a_new_key_and_certificate()
+    public void Renewal_installs_a_new_key_and_certificate()
     {
         Install();
-        var before = Key();
+        var before = PublicKey();
         folder.InstallRenewed(Issue("n1"));
 
-        Assert.NotEqual(before, Key());
+        Assert.NotEqual(before, PublicKey());
     }
 
     [Fact]
@@ -75,26 +75,26 @@ public sealed class IdentityFolderTests : IDisposable
     {
         Install();
         var certificate = Issue("n1");
-        var next = File.ReadAllBytes(Of("node.key.next"));
-        var old = File.ReadAllBytes(Of("node.key"));
+        var next = File.ReadAllBytes(PathOf("node.key.next"));
+        var old = File.ReadAllBytes(PathOf("node.key"));
         folder.InstallRenewed(certificate);
-        Put("node.key", old);
-        Put("node.key.next", next);
+        WriteKey("node.key", old);
+        WriteKey("node.key.next", next);
 
         using var identity = folder.Load();
 
         Assert.Equal(certificate, identity.Certificate.RawData);
-        Assert.False(File.Exists(Of("node.key.next")));
+        Assert.False(File.Exists(PathOf("node.key.next")));
     }
 
     [Fact]
-    public void A_renewal_that_was_only_asked_for_changes_nothing()
+    public void A_renewal_that_was_only_requested_changes_nothing()
     {
         Install();
-        var before = Key();
+        var before = PublicKey();
         Issue("n1");
 
-        Assert.Equal(before, Key());
+        Assert.Equal(before, PublicKey());
     }
 
     [Fact]
@@ -102,7 +102,7 @@ public sealed class IdentityFolderTests : IDisposable
     {
         Install();
         using var other = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        File.WriteAllText(Of("node.key"), other.ExportPkcs8PrivateKeyPem());
+        File.WriteAllText(PathOf("node.key"), other.ExportPkcs8PrivateKeyPem());
 
         Assert.Contains("No key in", Assert.Throws<IdentityException>(folder.Load).Message);
     }
@@ -111,20 +111,20 @@ public sealed class IdentityFolderTests : IDisposable
     public void A_certificate_of_another_node_or_cluster_is_refused()
     {
         Install();
-        var json = File.ReadAllText(Of("cluster.json"));
+        var json = File.ReadAllText(PathOf("cluster.json"));
 
-        File.WriteAllText(Of("cluster.json"), json.Replace("\"n1\"", "\"n2\""));
+        File.WriteAllText(PathOf("cluster.json"), json.Replace("\"n1\"", "\"n2\""));
         Assert.Contains("names node n1", Assert.Throws<IdentityException>(folder.Load).Message);
-        File.WriteAllText(Of("cluster.json"), json.Replace("\"c1\"", "\"c2\""));
+        File.WriteAllText(PathOf("cluster.json"), json.Replace("\"c1\"", "\"c2\""));
         Assert.Contains("ca.crt belongs to cluster c1", Assert.Throws<IdentityException>(folder.Load).Message);
     }
 
     [Fact]
-    public void An_authority_of_another_making_is_refused()
+    public void A_different_certificate_authority_is_refused()
     {
         Install();
         using var other = new TestCluster();
-        File.WriteAllText(Of("ca.crt"), other.Authority.Certificate.ExportCertificatePem());
+        File.WriteAllText(PathOf("ca.crt"), other.Authority.Certificate.ExportCertificatePem());
 
         Assert.Contains("does not fit ca.crt", Assert.Throws<IdentityException>(folder.Load).Message);
     }
@@ -138,10 +138,10 @@ public sealed class IdentityFolderTests : IDisposable
     public void A_damaged_or_missing_file_is_named(string name)
     {
         Install();
-        File.WriteAllText(Of(name), "{");
+        File.WriteAllText(PathOf(name), "{");
         Assert.Contains(name, Assert.Throws<IdentityException>(folder.Load).Message);
 
-        File.Delete(Of(name));
+        File.Delete(PathOf(name));
         var expected = name == "node.key" ? "No key in" : name;
         Assert.Contains(expected, Assert.Throws<IdentityException>(folder.Load).Message);
     }
@@ -167,20 +167,20 @@ public sealed class IdentityFolderTests : IDisposable
     }
 
     [Fact]
-    public void Wiping_leaves_no_identity_and_a_copy_without_custody()
+    public void Wiping_removes_the_identity_and_keeps_a_copy_without_the_cluster_keys()
     {
         Install();
-        using var keys = new CustodyKeys(cluster.Authority.ExportKey(), ClusterSealing.NewKey());
-        folder.Custody.Store(keys, cluster.Authority.Certificate.RawData);
+        using var keys = new ClusterKeys(cluster.Authority.ExportKey(), ClusterSealer.NewKey());
+        folder.KeyStore.Store(keys, cluster.Authority.Certificate.RawData);
 
         folder.Wipe(temporary.In("kept"));
 
         Assert.False(folder.Exists);
         Assert.Empty(Directory.GetFileSystemEntries(folder.Path));
-        var kept = new IdentityFolder(temporary.In("kept"));
-        using var identity = kept.Load();
+        var backup = new IdentityFolder(temporary.In("kept"));
+        using var identity = backup.Load();
         Assert.Equal("n1", identity.Name.NodeId);
-        Assert.False(kept.Custody.Exists);
+        Assert.False(backup.KeyStore.Exists);
     }
 
     [Fact]
@@ -194,7 +194,7 @@ public sealed class IdentityFolderTests : IDisposable
     }
 
     [Fact]
-    public void Wiping_what_is_not_there_is_done_already() => folder.Wipe(null);
+    public void Wiping_a_missing_identity_succeeds() => folder.Wipe(null);
 
     public void Dispose()
     {
@@ -202,15 +202,15 @@ public sealed class IdentityFolderTests : IDisposable
         cluster.Dispose();
     }
 
-    private string Of(string name) => Path.Combine(folder.Path, name);
+    private string PathOf(string name) => Path.Combine(folder.Path, name);
 
-    private void Put(string name, byte[] content)
+    private void WriteKey(string name, byte[] content)
     {
-        File.WriteAllBytes(Of(name), content);
-        File.SetUnixFileMode(Of(name), OwnerOnly);
+        File.WriteAllBytes(PathOf(name), content);
+        File.SetUnixFileMode(PathOf(name), OwnerOnly);
     }
 
-    private byte[] Key()
+    private byte[] PublicKey()
     {
         using var identity = folder.Load();
         return identity.Certificate.PublicKey.ExportSubjectPublicKeyInfo();
@@ -220,7 +220,7 @@ public sealed class IdentityFolderTests : IDisposable
     {
         using var key = folder.NextKey();
         return cluster.Authority.Issue(
-            NodeRequest.Create(key), cluster.Name(node), ClusterAuthority.DefaultValidity, cluster.Clock.Now).Der;
+            NodeCertificateRequest.Create(key), cluster.Name(node), ClusterAuthority.DefaultValidity, cluster.Clock.Now).Der;
     }
 
     private void Install() =>

@@ -7,14 +7,14 @@ namespace Pryvd.Tests.Identity;
 /// <summary>Requirement G6: join tokens contain the CA's fingerprint and are stored as hashes.</summary>
 public sealed class JoinTokenTests
 {
-    private static readonly AuthorityFingerprint Authority = AuthorityFingerprint.OfEncoded("an authority"u8);
+    private static readonly AuthorityFingerprint Authority = AuthorityFingerprint.FromEncoded("an authority"u8);
 
     [Fact]
-    public void A_token_is_read_back_as_it_was_made()
+    public void A_token_survives_a_round_trip()
     {
         Check.QuickThrowOnFailure(Prop.ForAll<byte[]>(seed =>
         {
-            var token = JoinToken.Create(AuthorityFingerprint.OfEncoded(seed));
+            var token = JoinToken.Create(AuthorityFingerprint.FromEncoded(seed));
             var read = JoinToken.Parse($"  {token.Reveal()}\n");
             return read.Id == token.Id && read.Authority.Equals(token.Authority) && read.Matches(token.Hash());
         }));
@@ -33,7 +33,7 @@ public sealed class JoinTokenTests
     }
 
     [Fact]
-    public void A_token_cut_off_anywhere_is_refused_and_said_to_be()
+    public void A_truncated_token_is_reported_as_cut_off()
     {
         var text = JoinToken.Create(Authority).Reveal();
         for (var length = "pryvd1.".Length; length < text.Length; length++)
@@ -48,11 +48,11 @@ public sealed class JoinTokenTests
     [InlineData("swordfish", "begins with 'pryvd1.'")]
     [InlineData("pryvd2.a.b.c.d", "run the same version")]
     [InlineData("pryvd1.a b.c", "copy it again, on one line")]
-    public void What_is_no_token_is_refused_with_what_is_wrong(string text, string expected) =>
+    public void Text_that_is_not_a_token_is_refused_with_the_reason(string text, string expected) =>
         Assert.Contains(expected, Assert.Throws<IdentityException>(() => JoinToken.Parse(text)).Message);
 
     [Fact]
-    public void A_typing_error_is_told_apart_from_a_wrong_token()
+    public void A_typo_is_distinguished_from_a_wrong_token()
     {
         var text = JoinToken.Create(Authority).Reveal();
         var mistyped = text[..20] + (text[20] == 'A' ? 'B' : 'A') + text[21..];
@@ -61,7 +61,7 @@ public sealed class JoinTokenTests
     }
 
     [Fact]
-    public void A_very_long_text_is_refused_unread() =>
+    public void A_very_long_text_is_refused_without_parsing() =>
         Assert.Contains("at most", Assert.Throws<IdentityException>(() => JoinToken.Parse("pryvd1." + new string('a', 100_000))).Message);
 
     [Fact]

@@ -11,35 +11,35 @@ public sealed class KeyFileTests : IDisposable
 
     [Fact]
     public void A_key_of_another_user_is_refused() =>
-        Assert.Contains("chown 100 key", KeyFile.Refusal("key", new FileFacts(101, 100, OwnerOnly), 100));
+        Assert.Contains("chown 100 key", KeyFile.FindPermissionError("key", new FileStat(101, 100, OwnerOnly), 100));
 
     [Fact]
     public void A_key_of_the_daemons_own_user_or_of_root_is_read()
     {
-        Assert.Null(KeyFile.Refusal("key", new FileFacts(100, 100, OwnerOnly), 100));
-        Assert.Null(KeyFile.Refusal("key", new FileFacts(0, 0, UnixFileMode.UserRead), 100));
+        Assert.Null(KeyFile.FindPermissionError("key", new FileStat(100, 100, OwnerOnly), 100));
+        Assert.Null(KeyFile.FindPermissionError("key", new FileStat(0, 0, UnixFileMode.UserRead), 100));
     }
 
     [Fact]
-    public void Every_bit_for_group_or_others_refuses_a_key()
+    public void A_key_with_any_group_or_other_permission_is_refused()
     {
         for (var bit = 1; bit < 0x40; bit <<= 1)
         {
-            Assert.NotNull(KeyFile.Refusal("key", new FileFacts(100, 100, OwnerOnly | (UnixFileMode)bit), 100));
+            Assert.NotNull(KeyFile.FindPermissionError("key", new FileStat(100, 100, OwnerOnly | (UnixFileMode)bit), 100));
         }
     }
 
     [Fact]
-    public void The_facts_of_a_file_are_those_that_the_kernel_keeps()
+    public void Mode_and_owner_of_a_file_are_read_from_the_kernel()
     {
         File.WriteAllText(folder.In("f"), "");
         File.SetUnixFileMode(folder.In("f"), UnixFileMode.UserRead | UnixFileMode.OtherExecute);
 
         using var handle = File.OpenHandle(folder.In("f"));
-        var facts = FileFacts.Of(handle);
+        var stat = FileStat.FromHandle(handle);
 
-        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.OtherExecute, facts.Mode);
-        Assert.Equal(Libc.EffectiveUser(), facts.Owner);
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.OtherExecute, stat.Mode);
+        Assert.Equal(Libc.EffectiveUser(), stat.Owner);
     }
 
     [Fact]

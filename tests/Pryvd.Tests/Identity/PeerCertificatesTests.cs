@@ -23,19 +23,19 @@ public sealed class PeerCertificatesTests : IDisposable
     [InlineData(1970)]
     [InlineData(2000)]
     [InlineData(2060)]
-    public void A_cluster_that_was_made_by_a_wrong_clock_certifies_its_nodes_once_the_clock_is_right(int year)
+    public void A_cluster_created_with_a_wrong_clock_issues_valid_certificates_once_the_clock_is_right(int year)
     {
-        using var odd = new TestCluster(now: new DateTimeOffset(year, 1, 1, 0, 0, 0, TimeSpan.Zero));
-        using var certificate = odd.Node("n1", at: TestCluster.Start);
+        using var skewed = new TestCluster(now: new DateTimeOffset(year, 1, 1, 0, 0, 0, TimeSpan.Zero));
+        using var certificate = skewed.Node("n1", at: TestCluster.Start);
 
-        Assert.True(odd.Peers.CheckClient(certificate).IsMember);
+        Assert.True(skewed.Peers.CheckClient(certificate).IsMember);
         Assert.Equal(TestCluster.Start.AddDays(30), certificate.NotAfter.ToUniversalTime());
     }
 
     [Fact]
-    public void A_certificate_for_servers_only_does_not_make_a_client()
+    public void A_server_only_certificate_is_refused_for_a_client()
     {
-        using var certificate = cluster.Odd(request => request.CertificateExtensions.Add(
+        using var certificate = cluster.CustomCertificate(request => request.CertificateExtensions.Add(
             new X509EnhancedKeyUsageExtension([new Oid(CertificateProfile.ServerUse)], false)));
 
         Assert.Equal(PeerVerdict.WrongUse, cluster.Peers.CheckClient(certificate).Verdict);
@@ -43,7 +43,7 @@ public sealed class PeerCertificatesTests : IDisposable
     }
 
     [Fact]
-    public void The_authority_itself_is_no_peer() =>
+    public void The_CA_certificate_is_not_accepted_as_a_peer() =>
         Assert.False(cluster.Peers.CheckClient(cluster.Authority.Certificate).IsMember);
 
     [Fact]
@@ -72,7 +72,7 @@ public sealed class PeerCertificatesTests : IDisposable
     }
 
     [Fact]
-    public void Every_refusal_says_why_in_a_sentence()
+    public void A_rejection_explains_the_reason()
     {
         using var certificate = cluster.Node("n1");
         cluster.Revoked.Add(certificate.SerialNumber.ToLowerInvariant());

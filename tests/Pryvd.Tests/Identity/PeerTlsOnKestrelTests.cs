@@ -29,7 +29,7 @@ public sealed class PeerTlsOnKestrelTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_is_known_by_its_certificate_whatever_host_name_was_called()
+    public async Task A_member_is_identified_by_its_certificate_regardless_of_the_host_name()
     {
         using var own = cluster.Node("n2");
         using var client = Client(PeerTls.Client(own, cluster.Peers, "n1", _ => { }));
@@ -38,7 +38,7 @@ public sealed class PeerTlsOnKestrelTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_joiner_is_let_in_and_known_to_be_nobody()
+    public async Task A_joining_node_connects_as_an_anonymous_client()
     {
         using var client = Client(PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, _ => { }));
 
@@ -56,14 +56,14 @@ public sealed class PeerTlsOnKestrelTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_server_that_is_not_the_node_meant_gets_no_request()
+    public async Task A_server_that_is_not_the_expected_node_gets_no_request()
     {
         using var own = cluster.Node("n2");
-        var refusals = new List<PeerCheck>();
-        using var client = Client(PeerTls.Client(own, cluster.Peers, "n3", refusals.Add));
+        var rejections = new List<PeerCheck>();
+        using var client = Client(PeerTls.Client(own, cluster.Peers, "n3", rejections.Add));
 
         await Assert.ThrowsAsync<HttpRequestException>(() => Get(client));
-        Assert.Equal(PeerVerdict.WrongNode, Assert.Single(refusals).Verdict);
+        Assert.Equal(PeerVerdict.WrongNode, Assert.Single(rejections).Verdict);
     }
 
     public Task InitializeAsync() => server.StartAsync();

@@ -9,10 +9,10 @@ namespace Pryvd.Tests.Identity;
 public sealed class PeerTlsTests : IDisposable
 {
     private readonly TestCluster cluster = new(now: DateTimeOffset.UtcNow);
-    private readonly List<PeerCheck> refusals = [];
+    private readonly List<PeerCheck> rejections = [];
 
     [Fact]
-    public async Task Two_members_speak_TLS_1_3_and_know_each_other()
+    public async Task Two_members_authenticate_each_other_over_TLS_1_3()
     {
         using var server = cluster.Node("n1");
         using var client = cluster.Node("n2");
@@ -20,7 +20,7 @@ public sealed class PeerTlsTests : IDisposable
         var outcome = await TlsPair.Connect(Server(server), Client(client, "n1"));
 
         Assert.Equal(new TlsPair.Outcome(true, SslProtocols.Tls13, true), outcome);
-        Assert.Empty(refusals);
+        Assert.Empty(rejections);
     }
 
     [Fact]
@@ -41,7 +41,7 @@ public sealed class PeerTlsTests : IDisposable
         using var server = other.Node("n1");
         using var client = cluster.Node("n2");
 
-        await RefusedBecause(PeerVerdict.UntrustedAuthority, PeerTls.Server(server, other.Peers, _ => { }), Client(client, "n1"));
+        await AssertRejected(PeerVerdict.UntrustedAuthority, PeerTls.Server(server, other.Peers, _ => { }), Client(client, "n1"));
     }
 
     [Fact]
@@ -51,7 +51,7 @@ public sealed class PeerTlsTests : IDisposable
         using var server = cluster.Node("n1");
         using var client = other.Node("n2");
 
-        await RefusedBecause(PeerVerdict.UntrustedAuthority, Server(server), ClientThatTrustsAnybody(client));
+        await AssertRejected(PeerVerdict.UntrustedAuthority, Server(server), ClientThatTrustsAnyServer(client));
     }
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed class PeerTlsTests : IDisposable
         using var server = cluster.Node("n3");
         using var client = cluster.Node("n2");
 
-        await RefusedBecause(PeerVerdict.WrongNode, Server(server), Client(client, "n1"));
+        await AssertRejected(PeerVerdict.WrongNode, Server(server), Client(client, "n1"));
     }
 
     /// <summary>The clock of either side, or of the node that signed the certificate, may be wrong.</summary>
@@ -68,26 +68,26 @@ public sealed class PeerTlsTests : IDisposable
     [InlineData(-400)]
     [InlineData(400)]
     [InlineData(-3650)]
-    public async Task Members_speak_whatever_the_dates_of_their_certificates_say(int days)
+    public async Task Members_connect_regardless_of_the_dates_in_their_certificates(int days)
     {
         using var odd = cluster.Node("n1", at: cluster.Clock.Now.AddDays(days));
         using var good = cluster.Node("n2");
 
         Assert.True((await TlsPair.Connect(Server(odd), Client(good, "n1"))).Connected);
         Assert.True((await TlsPair.Connect(Server(good), Client(odd, "n2"))).Connected);
-        Assert.Empty(refusals);
+        Assert.Empty(rejections);
     }
 
     [Fact]
-    public async Task A_joiner_takes_a_certificate_from_the_future_and_refuses_an_expired_one_as_it_may_be_revoked()
+    public async Task A_joiner_accepts_a_future_certificate_but_refuses_an_expired_one_because_it_may_be_revoked()
     {
         using var future = cluster.Node("n1", at: cluster.Clock.Now.AddDays(400));
         using var old = cluster.Node("n1", at: cluster.Clock.Now.AddDays(-31));
-        SslClientAuthenticationOptions Joiner() => PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, refusals.Add);
+        SslClientAuthenticationOptions Joiner() => PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, rejections.Add);
 
         Assert.True((await TlsPair.Connect(Server(future), Joiner())).Connected);
-        await RefusedBecause(PeerVerdict.Expired, Server(old), Joiner());
-        Assert.Contains("set the clocks", refusals[0].Reason);
+        await AssertRejected(PeerVerdict.Expired, Server(old), Joiner());
+        Assert.Contains("set the clocks", rejections[0].Reason);
     }
 
     [Fact]
@@ -97,19 +97,19 @@ public sealed class PeerTlsTests : IDisposable
         using var good = cluster.Node("n2");
         cluster.Revoked.Add(revoked.SerialNumber.ToLowerInvariant());
 
-        await RefusedBecause(PeerVerdict.Revoked, Server(revoked), Client(good, "n1"));
-        await RefusedBecause(PeerVerdict.Revoked, Server(good), ClientThatTrustsAnybody(revoked));
+        await AssertRejected(PeerVerdict.Revoked, Server(revoked), Client(good, "n1"));
+        await AssertRejected(PeerVerdict.Revoked, Server(good), ClientThatTrustsAnyServer(revoked));
     }
 
     [Fact]
     public async Task A_certificate_that_names_another_cluster_is_refused_both_ways()
     {
-        using var odd = cluster.Odd(request => CertificateProfile.AddForNode(
+        using var odd = cluster.CustomCertificate(request => CertificateProfile.AddForNode(
             request, new CertifiedName("c2", "n1"), cluster.Authority.Certificate));
         using var good = cluster.Node("n2");
 
-        await RefusedBecause(PeerVerdict.WrongCluster, Server(odd), Client(good, "n1"));
-        await RefusedBecause(PeerVerdict.WrongCluster, Server(good), ClientThatTrustsAnybody(odd));
+        await AssertRejected(PeerVerdict.WrongCluster, Server(odd), Client(good, "n1"));
+        await AssertRejected(PeerVerdict.WrongCluster, Server(good), ClientThatTrustsAnyServer(odd));
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class PeerTlsTests : IDisposable
         using var server = cluster.Node("n1");
 
         var outcome = await TlsPair.Connect(
-            Server(server), PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, refusals.Add));
+            Server(server), PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, rejections.Add));
 
         Assert.Equal(new TlsPair.Outcome(true, SslProtocols.Tls13, false), outcome);
         Assert.False(cluster.Peers.CheckClient(null).IsMember);
@@ -130,44 +130,44 @@ public sealed class PeerTlsTests : IDisposable
         using var other = new TestCluster(now: DateTimeOffset.UtcNow);
         using var server = other.Node("n1");
 
-        await RefusedBecause(
+        await AssertRejected(
             PeerVerdict.UntrustedAuthority,
             PeerTls.Server(server, other.Peers, _ => { }),
-            PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, refusals.Add));
+            PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, rejections.Add));
     }
 
     [Fact]
     public async Task A_joiner_is_not_fooled_by_a_stranger_that_carries_the_right_authority()
     {
         using var stranger = new TestCluster(now: DateTimeOffset.UtcNow);
-        using var server = stranger.Odd(request => CertificateProfile.AddForNode(
+        using var server = stranger.CustomCertificate(request => CertificateProfile.AddForNode(
             request, cluster.Name("n1"), cluster.Authority.Certificate));
 
-        await RefusedBecause(
+        await AssertRejected(
             PeerVerdict.UntrustedAuthority,
             PeerTls.Server(server, stranger.Peers, _ => { }),
-            PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, refusals.Add));
+            PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, rejections.Add));
     }
 
     public void Dispose() => cluster.Dispose();
 
-    private SslServerAuthenticationOptions Server(X509Certificate2 own) => PeerTls.Server(own, cluster.Peers, refusals.Add);
+    private SslServerAuthenticationOptions Server(X509Certificate2 own) => PeerTls.Server(own, cluster.Peers, rejections.Add);
 
     private SslClientAuthenticationOptions Client(X509Certificate2 own, string expected) =>
-        PeerTls.Client(own, cluster.Peers, expected, refusals.Add);
+        PeerTls.Client(own, cluster.Peers, expected, rejections.Add);
 
-    private static SslClientAuthenticationOptions ClientThatTrustsAnybody(X509Certificate2 own) => new()
+    private static SslClientAuthenticationOptions ClientThatTrustsAnyServer(X509Certificate2 own) => new()
     {
         ClientCertificateContext = SslStreamCertificateContext.Create(own, null, offline: true),
         ApplicationProtocols = [SslApplicationProtocol.Http2],
         RemoteCertificateValidationCallback = (_, _, _, _) => true,
     };
 
-    private async Task RefusedBecause(
+    private async Task AssertRejected(
         PeerVerdict verdict, SslServerAuthenticationOptions server, SslClientAuthenticationOptions client)
     {
-        refusals.Clear();
+        rejections.Clear();
         Assert.False((await TlsPair.Connect(server, client)).Connected);
-        Assert.Equal(verdict, Assert.Single(refusals).Verdict);
+        Assert.Equal(verdict, Assert.Single(rejections).Verdict);
     }
 }

@@ -22,7 +22,7 @@ internal sealed class TemporaryFolder : IDisposable
     {
         try
         {
-            WholeFolder.Delete(Path);
+            DirectoryTree.Delete(Path);
             return true;
         }
         catch (IOException)

@@ -30,7 +30,7 @@ internal sealed class TestCluster : IDisposable
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var issued = Authority.Issue(
-            NodeRequest.Create(key), Name(node), validity ?? ClusterAuthority.DefaultValidity, at ?? Clock.Now);
+            NodeCertificateRequest.Create(key), Name(node), validity ?? ClusterAuthority.DefaultValidity, at ?? Clock.Now);
         using var certificate = X509CertificateLoader.LoadCertificate(issued.Der);
         return certificate.CopyWithPrivateKey(key);
     }
@@ -38,7 +38,7 @@ internal sealed class TestCluster : IDisposable
     /// <summary>
     /// Returns a certificate signed by this CA with arbitrary extensions, which a real voter would never issue.
     /// </summary>
-    public X509Certificate2 Odd(Action<CertificateRequest> extend)
+    public X509Certificate2 CustomCertificate(Action<CertificateRequest> extend)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var authorityKey = ECDsa.Create();

@@ -10,39 +10,39 @@ public sealed class KeyHoldersTests
     private readonly KeyHolders _holders = new(Id(1));
 
     [Fact]
-    public void Who_was_given_keys_and_who_leads_hold_them()
+    public void The_leader_and_members_that_received_the_keys_hold_them()
     {
-        _holders.Look(new Term(1), Of([1], [2, 3]));
-        _holders.Given([Id(2)]);
-        _holders.Look(new Term(1), Of([1, 2], [3]));
+        _holders.Update(new Term(1), CreateConfiguration([1], [2, 3]));
+        _holders.Add([Id(2)]);
+        _holders.Update(new Term(1), CreateConfiguration([1, 2], [3]));
         Assert.Equal([Id(1), Id(2)], _holders.Known.Order());
     }
 
     [Fact]
-    public void Who_ceased_to_vote_or_left_holds_none()
+    public void A_demoted_or_removed_member_holds_no_keys()
     {
-        _holders.Look(new Term(1), Of([1, 2, 3], []));
-        _holders.Given([Id(2), Id(3)]);
-        _holders.Look(new Term(1), Of([1, 2], [3]));
+        _holders.Update(new Term(1), CreateConfiguration([1, 2, 3], []));
+        _holders.Add([Id(2), Id(3)]);
+        _holders.Update(new Term(1), CreateConfiguration([1, 2], [3]));
         Assert.Equal([Id(1), Id(2)], _holders.Known.Order());
-        _holders.Look(new Term(1), Of([1], []));
+        _holders.Update(new Term(1), CreateConfiguration([1], []));
         Assert.Equal([Id(1)], _holders.Known);
     }
 
     [Fact]
-    public void What_was_known_in_an_earlier_leadership_counts_no_more()
+    public void Holders_known_from_an_earlier_term_are_forgotten()
     {
-        _holders.Look(new Term(1), Of([1], [2, 3]));
-        _holders.Given([Id(2)]);
+        _holders.Update(new Term(1), CreateConfiguration([1], [2, 3]));
+        _holders.Add([Id(2)]);
 
         // Under another leader, member 2 may have been promoted, then demoted, and have dropped its keys.
-        _holders.Look(new Term(3), Of([1], [2, 3]));
+        _holders.Update(new Term(3), CreateConfiguration([1], [2, 3]));
         Assert.Equal([Id(1)], _holders.Known);
     }
 
     private static MemberId Id(int number) => new((ulong)number);
 
-    private static Configuration Of(int[] voters, int[] learners) =>
+    private static Configuration CreateConfiguration(int[] voters, int[] learners) =>
         new(voters.Select(v => Member(v, MemberRole.Voter)).Concat(learners.Select(l => Member(l, MemberRole.Learner))), []);
 
     private static Member Member(int number, MemberRole role) => new(Id(number), $"n{number}", $"n{number}:7411", role);

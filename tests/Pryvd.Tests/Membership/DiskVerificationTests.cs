@@ -20,7 +20,7 @@ public sealed class DiskVerificationTests
     [InlineData(false)]
     public async Task A_node_that_starts_alone_learns_later_whether_its_disk_is_old(bool isOld)
     {
-        await using var land = await Landscape.WithVotersAsync(3);
+        await using var land = await InProcessCluster.WithVotersAsync(3);
         var machine = land[2];
         var (folder, image) = (machine.Host.Folder.Path, $"{machine.Host.Folder.Path}.image");
         await StartIsRecordedAsync(land, machine);
@@ -32,7 +32,7 @@ public sealed class DiskVerificationTests
 
         await machine.StartAsync();
         await StartIsRecordedAsync(land, machine);
-        await land.SameStateAsync();
+        await land.WaitForSameStateAsync();
         await Task.WhenAll(land.All.Select(one => one.StopAsync()));
         Directory.Delete(isOld ? folder : image, recursive: true);
         if (isOld)
@@ -45,48 +45,48 @@ public sealed class DiskVerificationTests
         await machine.StartAsync();
         await machine.StopAsync();
         await machine.StartAsync();
-        machine.Session.Parts.UseHomes(1_000_000, eachMs: 0);
-        Assert.False(machine.Session.Parts.Trust.IsVerified);
+        machine.Session.Context.RecordHomesInUse(1_000_000, minIntervalMs: 0);
+        Assert.False(machine.Session.Context.Trust.IsVerified);
         Assert.Equal(starts, StartCount.Read(machine.Host.Folder).Starts);
-        Assert.NotEqual(1_000_000, HomesTime.Read(machine.Host.Folder));
+        Assert.NotEqual(1_000_000, HomesLastUsedFile.Read(machine.Host.Folder));
 
         await Task.WhenAll(land[0].StartAsync(), land[1].StartAsync());
-        await Within.UntilAsync(() => machine.Host is { Standing: NodeStanding.Running, Session.Parts.Trust.IsVerified: true });
-        await land.SameStateAsync();
-        Assert.Equal(isOld, land[0].Session.Store.Read().State.Nodes.FindLiving(machine.Name)!.OldDisk is not null);
+        await Within.UntilAsync(() => machine.Host is { Phase: NodePhase.Running, Session.Context.Trust.IsVerified: true });
+        await land.WaitForSameStateAsync();
+        Assert.Equal(isOld, land[0].Session.Store.Read().State.Nodes.FindActive(machine.Name)!.OldDisk is not null);
     }
 
     [Fact]
     public async Task A_heartbeat_beyond_the_log_makes_a_running_node_verify_its_disk_again()
     {
-        await using var land = await Landscape.WithVotersAsync(3);
+        await using var land = await InProcessCluster.WithVotersAsync(3);
         var leader = (MemberSession)(await land.LeaderAsync()).Session;
         var follower = (MemberSession)land.All.First(machine => machine.Session != leader).Session;
-        await Within.UntilAsync(() => follower.Parts.Trust.IsVerified);
-        var (changed, starts) = (follower.Parts.Trust.Changed, follower.Parts.Counted.Starts);
+        await Within.UntilAsync(() => follower.Context.Trust.IsVerified);
+        var (changed, starts) = (follower.Context.Trust.Changed, follower.Context.Counters.Starts);
 
         var beyond = new Pryv.Consensus.LogIndex(follower.Runner.Status.Last.Index.Value + 1_000);
         follower.Receive(new Message.Heartbeat(leader.LogIdentity.Member, follower.LogIdentity.Member, leader.Term, beyond, 0), leader.NodeId);
         Assert.True(changed.IsCompleted);
-        await Within.UntilAsync(() => follower.Parts.Trust.IsVerified);
-        Assert.Equal(starts, follower.Parts.Counted.Starts);
+        await Within.UntilAsync(() => follower.Context.Trust.IsVerified);
+        Assert.Equal(starts, follower.Context.Counters.Starts);
     }
 
     [Fact]
     public void Without_a_leader_only_instances_with_other_copies_keep_waiting_and_status_names_them()
     {
-        var records = MakeRunning.Cluster().Raised();
+        var records = ComponentCommandBuilder.Cluster().WithLatestVersion();
         var (plain, copied, self) = (new InstanceId("plain", 0), new InstanceId("copied", 0), new NodeId("id1"));
         ComponentSpec[] specs =
         [
-            MakeRunning.Spec("plain"),
-            MakeRunning.Spec("copied") with { StandbyMs = 60_000 },
-            MakeRunning.Spec("stateless") with { Home = HomePolicy.Anywhere },
+            ComponentCommandBuilder.Spec("plain"),
+            ComponentCommandBuilder.Spec("copied") with { StandbyMs = 60_000 },
+            ComponentCommandBuilder.Spec("stateless") with { Home = HomePolicy.Anywhere },
         ];
         foreach (var spec in specs)
         {
-            records.Apply(MakeRunning.Put(spec));
-            records.Apply(MakeRunning.Decide(MakeRunning.Decision(records, "place", spec.Name, 0, "n1")));
+            records.Apply(ComponentCommandBuilder.Put(spec));
+            records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(records, "place", spec.Name, 0, "n1")));
         }
 
         var trust = new DiskTrust();
@@ -101,8 +101,8 @@ public sealed class DiskVerificationTests
         Assert.Empty(trust.Waiting(records.State, self));
     }
 
-    private static Task StartIsRecordedAsync(Landscape land, Machine machine) => Within.UntilAsync(() =>
-        machine.Session.Parts.Trust.IsVerified
-        && land[0].Session.Store.Read().State.Nodes.FindLiving(machine.Name) is { } node
-        && DiskCopies.StartsOf(node, node.Member) == machine.Session.Parts.Counted.Starts);
+    private static Task StartIsRecordedAsync(InProcessCluster land, Machine machine) => Within.UntilAsync(() =>
+        machine.Session.Context.Trust.IsVerified
+        && land[0].Session.Store.Read().State.Nodes.FindActive(machine.Name) is { } node
+        && DiskCopies.StartsOf(node, node.Member) == machine.Session.Context.Counters.Starts);
 }

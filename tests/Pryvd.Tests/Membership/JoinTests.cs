@@ -6,15 +6,15 @@ namespace Pryvd.Tests.Membership;
 public sealed class JoinTests
 {
     [Fact]
-    public async Task A_node_that_names_no_group_gets_the_one_that_was_given_for_its_name()
+    public async Task A_node_without_a_group_gets_the_group_that_was_registered_for_its_name()
     {
-        await using var land = await Landscape.WithVotersAsync(1);
-        await land[0].CommissionAsync("n2", "eu");
+        await using var cluster = await InProcessCluster.WithVotersAsync(1);
+        await cluster[0].CommissionAsync("n2", "eu");
 
-        await land.JoinAsync("observer");
-        await land.JoinAsync("observer");
+        await cluster.JoinAsync("observer");
+        await cluster.JoinAsync("observer");
 
-        var nodes = land[0].Session.Store.Read().State.Nodes;
-        Assert.Equal(["default", "eu", "default"], nodes.Living.Select(node => node.Group));
+        var nodes = cluster[0].Session.Store.Read().State.Nodes;
+        Assert.Equal(["default", "eu", "default"], nodes.Active.Select(node => node.Group));
     }
 }

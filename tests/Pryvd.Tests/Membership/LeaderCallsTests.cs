@@ -27,12 +27,12 @@ public sealed class LeaderCallsTests
                 return Task.FromResult(new WriteReply());
             });
             await Within.UntilAsync(() => machine.Host.Session is not null);
-            await AskAtOnceAsync(machine.Leader).WaitAsync(Within.Patience);
+            await CallUntilLeaderAsync(machine.Leader).WaitAsync(Within.DefaultTimeout);
         }
     }
 
     /// <summary>Retries without a delay, so that the call arrives as soon as the node becomes leader.</summary>
-    private static async Task AskAtOnceAsync(LeaderCalls leader)
+    private static async Task CallUntilLeaderAsync(LeaderCalls leader)
     {
         while (true)
         {

@@ -31,12 +31,12 @@ public sealed class OfflineSnapshotsTests(OneNode cluster) : IClassFixture<OneNo
         Assert.Equal(2, restored.Epoch);
         Assert.False(Directory.Exists(Path.Combine(Data, "identity")));
         Assert.Equal("demo", new IdentityFolder(_folder.In("elsewhere/identity")).Load().Cluster.ClusterName);
-        Assert.True(new IdentityFolder(_folder.In("elsewhere/identity")).Custody.Exists);
+        Assert.True(new IdentityFolder(_folder.In("elsewhere/identity")).KeyStore.Exists);
     }
 
     /// <summary>A mount point cannot be replaced by a rename, and a new file system already contains lost+found.</summary>
     [Fact]
-    public async Task S5_a_folder_that_stays_the_same_is_filled_and_what_a_new_disk_holds_does_not_count()
+    public async Task S5_an_existing_folder_is_filled_in_place_and_lost_and_found_is_ignored()
     {
         Directory.CreateDirectory(Path.Combine(Data, "lost+found"));
         await RestoreAsync(null, Key);
@@ -54,7 +54,7 @@ public sealed class OfflineSnapshotsTests(OneNode cluster) : IClassFixture<OneNo
     }
 
     [Fact]
-    public async Task S5_an_identity_that_is_there_is_not_replaced()
+    public async Task S5_an_existing_identity_is_not_replaced()
     {
         await RestoreAsync(null, Key);
         var identity = Path.Combine(Data, "identity");

@@ -12,23 +12,23 @@ namespace Pryvd.Tests.Membership;
 public sealed class OldVoterTests
 {
     [Fact]
-    public async Task The_only_voter_with_an_older_disk_names_the_way_out_and_comes_back_by_it()
+    public async Task The_only_voter_with_an_older_disk_suggests_raft_recover_and_rejoins_after_it()
     {
         var clock = new ShiftedClock();
-        await using var land = await Landscape.WithVotersAsync(1, clock);
-        var (voter, other) = (land[0], await land.JoinAsync("auto"));
-        var told = StartCount.Read(voter.Host.Folder).Starts;
-        await Within.UntilAsync(() => other.Session.Store.Read().State.Nodes.FindLiving(voter.Name) is { } node && DiskCopies.StartsOf(node, node.Member) == told);
+        await using var cluster = await InProcessCluster.WithVotersAsync(1, clock);
+        var (voter, other) = (cluster[0], await cluster.JoinAsync("auto"));
+        var starts = StartCount.Read(voter.Host.Folder).Starts;
+        await Within.UntilAsync(() => other.Session.Store.Read().State.Nodes.FindActive(voter.Name) is { } node && DiskCopies.StartsOf(node, node.Member) == starts);
         await voter.StopAsync();
-        StartCount.Write(voter.Host.Folder, told - 1, 0);
+        StartCount.Write(voter.Host.Folder, starts - 1, 0);
         await voter.StartAsync();
-        Assert.Equal(NodeStanding.Joining, voter.Host.Standing);
-        Assert.DoesNotContain("raft recover", voter.Host.Problem, StringComparison.Ordinal);
+        Assert.Equal(NodePhase.Joining, voter.Host.Phase);
+        Assert.DoesNotContain("raft recover", voter.Host.Error, StringComparison.Ordinal);
 
         await Within.UntilAsync(() =>
         {
             clock.Passed += TimeSpan.FromSeconds(1);
-            return voter.Host.Problem.Contains("'pryvd raft recover'", StringComparison.Ordinal);
+            return voter.Host.Error.Contains("'pryvd raft recover'", StringComparison.Ordinal);
         });
 
         await other.Host.ChangeAsync(async () =>
@@ -40,7 +40,7 @@ public sealed class OldVoterTests
             await RecoverFlow.RunAsync(other.Host, session);
             return true;
         });
-        await Within.UntilAsync(() => voter.Host is { Standing: NodeStanding.Running, Problem: "" } && Landscape.StateOf(voter) == NodeState.Ready);
-        await land.SameStateAsync();
+        await Within.UntilAsync(() => voter.Host is { Phase: NodePhase.Running, Error: "" } && InProcessCluster.StateOf(voter) == NodeState.Ready);
+        await cluster.WaitForSameStateAsync();
     }
 }

@@ -11,7 +11,7 @@ namespace Pryvd.Tests.Membership;
 public sealed class RecoverPlanTests
 {
     [Fact]
-    public async Task A_survivor_says_term_and_index_of_its_last_entry()
+    public async Task A_survivor_reports_the_term_and_index_of_its_last_entry()
     {
         await using var node = await TestNode.InitAsync();
         var session = (MemberSession)node.Session;

@@ -9,18 +9,18 @@ public sealed partial class MetricsPageTests
 {
     private static readonly string Page = Path.Combine(Repository.Root, "docs/metrics.md");
 
-    private static readonly Dictionary<string, IReadOnlyList<Definition>> Tables = new()
+    private static readonly Dictionary<string, IReadOnlyList<MetricDefinition>> Tables = new()
     {
-        ["OfNode"] = Definitions.OfNode,
-        ["OfCluster"] = Definitions.OfCluster,
+        ["OfNode"] = MetricDefinitions.NodeLevel,
+        ["OfCluster"] = MetricDefinitions.ClusterLevel,
     };
 
     /// <summary>After changing a metric, run with PRYVD_WRITE_METRICS=1 to regenerate the tables.</summary>
     [Fact]
-    public void The_manual_names_every_figure_as_the_code_does()
+    public void The_manual_lists_every_metric_as_the_code_defines_it()
     {
         var page = File.ReadAllText(Page);
-        var expected = Table().Replace(page, match => Of(Tables[match.Groups[1].Value]));
+        var expected = Table().Replace(page, match => RenderTable(Tables[match.Groups[1].Value]));
         if (Environment.GetEnvironmentVariable("PRYVD_WRITE_METRICS") == "1")
         {
             File.WriteAllText(Page, expected);
@@ -30,9 +30,9 @@ public sealed partial class MetricsPageTests
         Assert.Equal(expected, File.ReadAllText(Page));
     }
 
-    private static string Of(IReadOnlyList<Definition> figures) =>
+    private static string RenderTable(IReadOnlyList<MetricDefinition> metrics) =>
         "| figure | labels | meaning |\n|---|---|---|\n"
-        + string.Concat(figures.Select(figure => $"| `{figure.Name}` | {string.Join(", ", figure.Labels.Select(label => $"`{label}`"))} | {figure.Help} |\n"));
+        + string.Concat(metrics.Select(metric => $"| `{metric.Name}` | {string.Join(", ", metric.Labels.Select(label => $"`{label}`"))} | {metric.Help} |\n"));
 
     [GeneratedRegex(@"(?<=<!-- (Of\w+) -->\n).*?(?=<!-- end -->)", RegexOptions.Singleline)]
     private static partial Regex Table();

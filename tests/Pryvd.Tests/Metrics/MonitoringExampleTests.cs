@@ -21,42 +21,42 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
     private static readonly string[] InstanceStates = [.. Enum.GetValues<InstanceState>().Select(state => state.Word()), ComponentMessages.Scheduled, ComponentMessages.Done, ComponentMessages.Unknown];
 
     /// <summary>Labels that every metric has after Prometheus has scraped it.</summary>
-    private static readonly string[] Common = ["datacenter=\"dc1\"", "job=\"pryvd\"", "node=\"n1\""];
+    private static readonly string[] CommonLabels = ["datacenter=\"dc1\"", "job=\"pryvd\"", "node=\"n1\""];
 
-    private static readonly string[] CalmStates = ["healthy", "done", "scheduled", "stopped"];
+    private static readonly string[] NonAlertingStates = ["healthy", "done", "scheduled", "stopped"];
 
     [Theory]
     [InlineData("alerts.yml")]
     [InlineData("grafana.json")]
-    public void An_example_asks_for_figures_and_labels_that_there_are(string file)
+    public void An_example_queries_only_existing_metrics_and_labels(string file)
     {
-        var known = Definitions.OfNode.Concat(Definitions.OfCluster).ToDictionary(figure => figure.Name, figure => figure.Labels);
+        var known = MetricDefinitions.NodeLevel.Concat(MetricDefinitions.ClusterLevel).ToDictionary(metric => metric.Name, metric => metric.Labels);
         var text = File.ReadAllText(Path.Combine(Examples, file)).Replace("\\\"", "\"", StringComparison.Ordinal);
 
-        var asked = Asked().Matches(text);
+        var selectors = SelectorPattern().Matches(text);
 
-        Assert.True(asked.Count > 10);
-        Assert.All(asked, figure => Assert.Subset(
-            known[figure.Groups[1].Value].Append("job").ToHashSet(), Label().Matches(figure.Groups[2].Value).Select(label => label.Groups[1].Value).ToHashSet()));
+        Assert.True(selectors.Count > 10);
+        Assert.All(selectors, metric => Assert.Subset(
+            known[metric.Groups[1].Value].Append("job").ToHashSet(), Label().Matches(metric.Groups[2].Value).Select(label => label.Groups[1].Value).ToHashSet()));
     }
 
     /// <summary>An instance that waits for its schedule or was stopped by an operator does not fire an alert.</summary>
     [Theory]
     [InlineData("alerts.yml")]
     [InlineData("grafana.json")]
-    public void An_instance_is_unwell_in_every_state_that_the_product_has_but_these(string file)
+    public void An_example_treats_only_the_non_alerting_states_as_healthy(string file)
     {
-        var left = Regex.Match(File.ReadAllText(Path.Combine(Examples, file)), @"state!~\\?""([a-z_|]+)").Groups[1].Value.Split('|');
+        var excluded = Regex.Match(File.ReadAllText(Path.Combine(Examples, file)), @"state!~\\?""([a-z_|]+)").Groups[1].Value.Split('|');
 
-        Assert.Equal(CalmStates, left);
-        Assert.Subset(InstanceStates.ToHashSet(), left.ToHashSet());
+        Assert.Equal(NonAlertingStates, excluded);
+        Assert.Subset(InstanceStates.ToHashSet(), excluded.ToHashSet());
     }
 
     /// <summary>Uses promtool to evaluate two hours of samples from a node that is healthy except for one metric.</summary>
     [ProgramFact("promtool")]
-    public async Task Each_state_that_the_product_has_calls_people_or_does_not_and_each_alert_has_its_state()
+    public async Task Each_state_fires_the_expected_alert_and_each_alert_has_a_test_case()
     {
-        var well = Figure().Matches(await web.Port.GetStringAsync("metrics")).Select(figure => (Series: SeriesOf(figure.Groups[1].Value, figure.Groups[2].Value), Values: double.Parse(figure.Groups[3].Value, CultureInfo.InvariantCulture).ToString("0.###", CultureInfo.InvariantCulture) + "x120"))
+        var healthy = SamplePattern().Matches(await web.Port.GetStringAsync("metrics")).Select(metric => (Series: SeriesOf(metric.Groups[1].Value, metric.Groups[2].Value), Values: double.Parse(metric.Groups[3].Value, CultureInfo.InvariantCulture).ToString("0.###", CultureInfo.InvariantCulture) + "x120"))
             .Append((Series: SeriesOf("up", ""), Values: "1x120")).ToList();
         var cases = Cases().Prepend(new Case("", "", "", null)).ToList();
         var file = Path.GetTempFileName();
@@ -70,7 +70,7 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
                 {
                     interval = "1m",
                     name = $"{item.Series} {item.Values}",
-                    input_series = well.Where(figure => figure.Series != item.Series).Append((Series: item.Series, Values: item.Values)).Where(figure => figure.Values.Length > 0).Select(figure => new { series = figure.Series, values = figure.Values }),
+                    input_series = healthy.Where(metric => metric.Series != item.Series).Append((Series: item.Series, Values: item.Values)).Where(metric => metric.Values.Length > 0).Select(metric => new { series = metric.Series, values = metric.Values }),
                     promql_expr_test = new[]
                     {
                         new
@@ -93,7 +93,7 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
     }
 
     [ProgramFact("promtool")]
-    public async Task Prometheus_takes_configuration_rules_and_figures()
+    public async Task Prometheus_accepts_the_configuration_the_rules_and_the_metrics()
     {
         web.Node.Counts.Started("core");
 
@@ -125,17 +125,17 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
         const string always = "1x120";
         return
         [
-            .. InstanceStates.Select(state => new Case("pryvd_instances", $"component=\"web\",state=\"{state}\"", always, CalmStates.Contains(state) ? null : "PryvdInstancesAreUnwell")),
+            .. InstanceStates.Select(state => new Case("pryvd_instances", $"component=\"web\",state=\"{state}\"", always, NonAlertingStates.Contains(state) ? null : "PryvdInstancesAreUnwell")),
             .. Enum.GetValues<NodeState>().Select(state => new Case("pryvd_nodes", $"state=\"{state.Word()}\"", always, state == NodeState.Dead ? "PryvdNodesAreDead" : null)),
-            .. Enum.GetValues<UpdateStanding>().Select(state => new Case("pryvd_updates", $"state=\"{state.Word()}\"", always, state is UpdateStanding.Waiting or UpdateStanding.Halted or UpdateStanding.RolledBack ? "PryvdUpdateNeedsAPerson" : null)),
+            .. Enum.GetValues<UpdatePhase>().Select(state => new Case("pryvd_updates", $"state=\"{state.Word()}\"", always, state is UpdatePhase.Waiting or UpdatePhase.Halted or UpdatePhase.RolledBack ? "PryvdUpdateNeedsAPerson" : null)),
             .. Enum.GetValues<JobState>().Select(state => new Case("pryvd_jobs", $"state=\"{state.Word()}\"", always, state is JobState.Waiting or JobState.Halted ? "PryvdJobNeedsAPerson" : null)),
-            .. Enum.GetValues<TroubleKind>().Skip(1).Select(kind => new Case("pryvd_trouble", $"trouble=\"{kind.Word()}\"", always, kind switch
+            .. Enum.GetValues<NodeConditionKind>().Skip(1).Select(kind => new Case("pryvd_trouble", $"trouble=\"{kind.Word()}\"", always, kind switch
             {
-                TroubleKind.DiskFilling => "PryvdDiskIsFillingUp",
-                TroubleKind.DiskFull => "PryvdDiskIsFull",
+                NodeConditionKind.DiskFilling => "PryvdDiskIsFillingUp",
+                NodeConditionKind.DiskFull => "PryvdDiskIsFull",
                 _ => "PryvdDiskIsSlow",
             })),
-            .. NoticeKinds.Words.Select(kind => new Case("pryvd_notices", $"kind=\"{kind}\"", always, "PryvdNeedsALook")),
+            .. NoticeKinds.AllNames.Select(kind => new Case("pryvd_notices", $"kind=\"{kind}\"", always, "PryvdNeedsALook")),
             new("pryvd_has_leader", "", "0x120", "PryvdHasNoLeader"),
             new("pryvd_has_leader", "node=\"n2\"", "0x120", "PryvdNodeIsCutOff"),
             new("up", "", "0x120", "PryvdDaemonIsDown"),
@@ -151,7 +151,7 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
     }
 
     private static string SeriesOf(string name, string labels) =>
-        name.Length == 0 ? "" : $"{name}{{{string.Join(',', labels.Split(',', StringSplitOptions.RemoveEmptyEntries).Concat(Common).DistinctBy(label => label.Split('=')[0]).Order(StringComparer.Ordinal))}}}";
+        name.Length == 0 ? "" : $"{name}{{{string.Join(',', labels.Split(',', StringSplitOptions.RemoveEmptyEntries).Concat(CommonLabels).DistinctBy(label => label.Split('=')[0]).Order(StringComparer.Ordinal))}}}";
 
     /// <summary>A test series and its expected alert, which is null if no alert should fire.</summary>
     private sealed record Case(string Name, string Labels, string Values, string? Alert)
@@ -160,13 +160,13 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
     }
 
     [GeneratedRegex(@"^(\w+)(?:\{(.*)\})? (\S+)$", RegexOptions.Multiline)]
-    private static partial Regex Figure();
+    private static partial Regex SamplePattern();
 
     [GeneratedRegex(@"- alert: (\w+)")]
     private static partial Regex Alert();
 
     [GeneratedRegex(@"\b((?:pryvd|process)_[a-z_]+)(?:\{([^}]*)\})?(?=[^a-z_""])")]
-    private static partial Regex Asked();
+    private static partial Regex SelectorPattern();
 
     [GeneratedRegex(@"(\w+)\s*[=!]")]
     private static partial Regex Label();

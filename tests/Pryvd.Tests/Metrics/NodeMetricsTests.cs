@@ -10,39 +10,39 @@ namespace Pryvd.Tests.Metrics;
 public sealed partial class NodeMetricsTests(WebNode web) : IClassFixture<WebNode>
 {
     [Fact]
-    public async Task Both_doors_serve_the_figures_of_the_node_and_of_the_cluster()
+    public async Task The_port_and_the_socket_serve_node_and_cluster_metrics()
     {
         web.Node.Counts.Started("core");
         web.Node.Counts.Checked("core", passed: false);
         using var reply = await web.Port.GetAsync("metrics");
-        var figures = Read(await reply.Content.ReadAsStringAsync());
+        var metrics = Read(await reply.Content.ReadAsStringAsync());
 
         Assert.Equal("text/plain; version=0.0.4; charset=utf-8", reply.Content.Headers.ContentType!.ToString());
-        Assert.Equal(1, figures["pryvd_has_leader{node=\"n1\",datacenter=\"dc1\"}"]);
-        Assert.Equal(1, figures["pryvd_nodes{node=\"n1\",datacenter=\"dc1\",state=\"ready\"}"]);
-        Assert.Equal(0, figures["pryvd_nodes{node=\"n1\",datacenter=\"dc1\",state=\"dead\"}"]);
-        Assert.Equal(1, figures["pryvd_instance_starts_total{node=\"n1\",datacenter=\"dc1\",component=\"core\"}"]);
-        Assert.Equal(1, figures["pryvd_checks_total{node=\"n1\",datacenter=\"dc1\",component=\"core\",result=\"failed\"}"]);
-        Assert.True(figures["pryvd_disk_free_bytes{node=\"n1\",datacenter=\"dc1\"}"] > 0);
-        Assert.Equal(figures.Keys.Select(Name).ToHashSet(), Read(await web.Socket.GetStringAsync("metrics")).Keys.Select(Name).ToHashSet());
+        Assert.Equal(1, metrics["pryvd_has_leader{node=\"n1\",datacenter=\"dc1\"}"]);
+        Assert.Equal(1, metrics["pryvd_nodes{node=\"n1\",datacenter=\"dc1\",state=\"ready\"}"]);
+        Assert.Equal(0, metrics["pryvd_nodes{node=\"n1\",datacenter=\"dc1\",state=\"dead\"}"]);
+        Assert.Equal(1, metrics["pryvd_instance_starts_total{node=\"n1\",datacenter=\"dc1\",component=\"core\"}"]);
+        Assert.Equal(1, metrics["pryvd_checks_total{node=\"n1\",datacenter=\"dc1\",component=\"core\",result=\"failed\"}"]);
+        Assert.True(metrics["pryvd_disk_free_bytes{node=\"n1\",datacenter=\"dc1\"}"] > 0);
+        Assert.Equal(metrics.Keys.Select(Name).ToHashSet(), Read(await web.Socket.GetStringAsync("metrics")).Keys.Select(Name).ToHashSet());
     }
 
     [Fact]
     public async Task Writes_are_counted_and_timed()
     {
-        var before = await OneAsync("pryvd_raft_commit_index");
+        var before = await ReadMetricAsync("pryvd_raft_commit_index");
 
         // A quantile needs at least this many samples.
         for (var i = 0; i < 100; i++)
         {
-            await web.Node.Vars.SetVarsAsync(Ask.Set("", "timed", $"{i}"), Ask.InTime);
+            await web.Node.Vars.SetVarsAsync(TestCalls.Set("", "timed", $"{i}"), TestCalls.WithDeadline);
         }
 
-        Assert.True(await OneAsync("pryvd_raft_commit_index") >= before + 100);
+        Assert.True(await ReadMetricAsync("pryvd_raft_commit_index") >= before + 100);
         foreach (var name in new[] { "pryvd_raft_write_seconds", "pryvd_raft_flush_seconds", "pryvd_raft_apply_seconds" })
         {
-            var figures = Read(await web.Port.GetStringAsync("metrics"));
-            Assert.InRange(figures[$"{name}{{node=\"n1\",datacenter=\"dc1\",quantile=\"0.99\"}}"], 1e-6, 10);
+            var metrics = Read(await web.Port.GetStringAsync("metrics"));
+            Assert.InRange(metrics[$"{name}{{node=\"n1\",datacenter=\"dc1\",quantile=\"0.99\"}}"], 1e-6, 10);
         }
     }
 
@@ -50,10 +50,10 @@ public sealed partial class NodeMetricsTests(WebNode web) : IClassFixture<WebNod
     public async Task A_node_in_no_cluster_says_so()
     {
         await using var alone = await TestNode.StartAsync("n9");
-        var figures = new NodeMetrics(alone.Host, alone.Counts, alone.Said).Read();
+        var metrics = new NodeMetrics(alone.Host, alone.Counts, alone.Statsd).Read();
 
-        Assert.Equal(0, Assert.Single(figures.Single(figure => figure.Name == "pryvd_running").Samples).Value);
-        Assert.DoesNotContain(figures, figure => figure.Name is "pryvd_has_leader" or "pryvd_nodes");
+        Assert.Equal(0, Assert.Single(metrics.Single(metric => metric.Name == "pryvd_running").Samples).Value);
+        Assert.DoesNotContain(metrics, metric => metric.Name is "pryvd_has_leader" or "pryvd_nodes");
     }
 
     [Fact]
@@ -61,13 +61,13 @@ public sealed partial class NodeMetricsTests(WebNode web) : IClassFixture<WebNod
     {
         const string hostile = "a\"} 1\nb{c=\"<script>\\ \u202e \t";
 
-        var text = PrometheusText.Of([new Figure("x_total", FigureKind.Counter, "Of\nall.", ["name"], [new Sample(double.NaN, hostile), new Sample(1e21, "")])], [("node", "n\"1")]);
+        var text = PrometheusText.Format([new MetricFamily("x_total", MetricKind.Counter, "Of\nall.", ["name"], [new MetricSample(double.NaN, hostile), new MetricSample(1e21, "")])], [("node", "n\"1")]);
 
         Assert.Equal(
             "# HELP x_total Of\\nall.\n# TYPE x_total counter\nx_total{node=\"n\\\"1\",name=\"a\\\"} 1\\nb{c=\\\"<script>\\\\ \u202e \t\"} NaN\nx_total{node=\"n\\\"1\",name=\"\"} 1E+21\n", text);
     }
 
-    private async Task<double> OneAsync(string name) => Read(await web.Port.GetStringAsync("metrics")).Single(figure => Name(figure.Key) == name).Value;
+    private async Task<double> ReadMetricAsync(string name) => Read(await web.Port.GetStringAsync("metrics")).Single(metric => Name(metric.Key) == name).Value;
 
     private static string Name(string series) => series[..series.IndexOf('{', StringComparison.Ordinal)];
 

@@ -14,7 +14,7 @@ namespace Pryvd.Tests.Metrics;
 public sealed class OtlpTests
 {
     [Fact]
-    public async Task A_receiver_gets_figures_with_their_labels_and_one_that_refuses_is_named_once()
+    public async Task A_receiver_gets_metrics_with_their_labels_and_a_rejection_is_logged()
     {
         var bodies = new List<JsonElement>();
         var answer = HttpStatusCode.OK;
@@ -33,20 +33,20 @@ public sealed class OtlpTests
         await receiver.StartAsync();
         var address = new Uri(receiver.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single() + "/otel/");
         await using var node = await TestNode.InitAsync();
-        var metrics = new NodeMetrics(node.Host, node.Counts, node.Said);
+        var metrics = new NodeMetrics(node.Host, node.Counts, node.Statsd);
 
-        await using (OtlpPush.Begin(metrics, address, node.Log.Log, TimeProvider.System))
+        await using (OtlpExporter.Start(metrics, address, node.Log.Log, TimeProvider.System))
         {
             await Within.UntilAsync(() => Count(bodies) == 1);
         }
 
-        var figures = bodies[0].GetProperty("resourceMetrics")[0].GetProperty("scopeMetrics")[0].GetProperty("metrics").EnumerateArray().ToDictionary(figure => figure.GetProperty("name").GetString()!);
+        var figures = bodies[0].GetProperty("resourceMetrics")[0].GetProperty("scopeMetrics")[0].GetProperty("metrics").EnumerateArray().ToDictionary(metric => metric.GetProperty("name").GetString()!);
         var ready = figures["pryvd_nodes"].GetProperty("gauge").GetProperty("dataPoints").EnumerateArray().Single(point => point.GetProperty("asDouble").GetDouble() == 1);
         Assert.Equal("node=n1 datacenter=dc1 state=ready", string.Join(' ', ready.GetProperty("attributes").EnumerateArray().Select(label => $"{label.GetProperty("key")}={label.GetProperty("value").GetProperty("stringValue")}")));
         Assert.True(figures["process_cpu_seconds_total"].GetProperty("sum").GetProperty("isMonotonic").GetBoolean());
 
         answer = HttpStatusCode.TooManyRequests;
-        await using (OtlpPush.Begin(metrics, address, node.Log.Log, TimeProvider.System))
+        await using (OtlpExporter.Start(metrics, address, node.Log.Log, TimeProvider.System))
         {
             await Within.UntilAsync(() => node.Log.Lines.Any(line => line.Contains("429", StringComparison.Ordinal)));
         }

@@ -35,13 +35,13 @@ public sealed class StatsdTests
     [InlineData("requests:2:3|c", "requests_total", 5)]
     [InlineData("queue:9:7:+1:-3|g", "queue", 5)]
     [InlineData("queue:+4:-1|g", "queue", 3)]
-    public void A_line_becomes_a_figure_with_its_unit(string line, string name, double value)
+    public void A_line_becomes_a_metric_with_its_unit(string line, string name, double value)
     {
-        Say(Core, line);
+        Send(Core, line);
 
-        var figure = _series.Read().Single(figure => figure.Name == name);
-        Assert.Equal(value, Assert.Single(figure.Samples).Value, 9);
-        Assert.Equal(["core/0", "core"], figure.Samples[0].Labels.Take(2));
+        var metric = _series.Read().Single(metric => metric.Name == name);
+        Assert.Equal(value, Assert.Single(metric.Samples).Value, 9);
+        Assert.Equal(["core/0", "core"], metric.Samples[0].Labels.Take(2));
     }
 
     [Theory]
@@ -60,9 +60,9 @@ public sealed class StatsdTests
     [InlineData("x:user7|s")]
     [InlineData("_e{5,4}:title|text")]
     [InlineData("pryvd.running:0|g")]
-    public void What_says_nothing_is_counted_as_refused(string line)
+    public void An_invalid_line_is_counted_as_refused(string line)
     {
-        Say(Core, line);
+        Send(Core, line);
 
         Assert.Empty(_series.Read());
         Assert.Equal((0, 1), _series.Lines);
@@ -71,31 +71,31 @@ public sealed class StatsdTests
     [Fact]
     public void Counters_add_up_and_gauges_can_be_shifted()
     {
-        Say(Core, "a:1|c", "a:2|c", "g:5|g", "g:+3|g", "g:-1|g");
+        Send(Core, "a:1|c", "a:2|c", "g:5|g", "g:+3|g", "g:-1|g");
 
-        Assert.Equal([3, 7], _series.Read().Select(figure => Assert.Single(figure.Samples).Value));
+        Assert.Equal([3, 7], _series.Read().Select(metric => Assert.Single(metric.Samples).Value));
     }
 
     [Fact]
-    public void An_instance_has_a_bounded_number_of_series_and_takes_no_room_of_others()
+    public void The_series_limit_of_one_instance_does_not_affect_others()
     {
-        Say(Core, [.. Enumerable.Range(0, StatsdSeries.MostForOne + 10).Select(number => $"x{number}:1|g")]);
-        Say(new InstanceId("core", 1), "y:1|g");
+        Send(Core, [.. Enumerable.Range(0, StatsdSeries.MaxSeriesPerInstance + 10).Select(number => $"x{number}:1|g")]);
+        Send(new InstanceId("core", 1), "y:1|g");
 
-        Assert.Equal(StatsdSeries.MostForOne + 1, _series.Read().Sum(figure => figure.Samples.Count));
+        Assert.Equal(StatsdSeries.MaxSeriesPerInstance + 1, _series.Read().Sum(metric => metric.Samples.Count));
         Assert.Equal(10, _series.Lines.Refused);
-        _series.Keep(new HashSet<InstanceId> { new("core", 1) });
+        _series.RetainOnly(new HashSet<InstanceId> { new("core", 1) });
         Assert.Equal("y", Assert.Single(_series.Read()).Name);
     }
 
     /// <summary>Covers names that collide, conflicting metric types, and labels with special characters.</summary>
     [ProgramFact("promtool")]
-    public async Task Whatever_instances_say_Prometheus_can_read_the_page()
+    public async Task Prometheus_can_read_the_page_whatever_instances_send()
     {
-        Say(Core, "x.total:1|c", "x_total:1|g", "x-total:1|c|#a:\"} 1,b:\\,node:evil,__name__:evil,instance:evil,d-e:\u202e<b>,empty:", "x:1|c|#a:\n", "café:1|g", "a:b:c:1|g");
-        Say(new InstanceId("core", 1), "x_total:9|g", "x_total:8|g|#zone:b");
+        Send(Core, "x.total:1|c", "x_total:1|g", "x-total:1|c|#a:\"} 1,b:\\,node:evil,__name__:evil,instance:evil,d-e:\u202e<b>,empty:", "x:1|c|#a:\n", "café:1|g", "a:b:c:1|g");
+        Send(new InstanceId("core", 1), "x_total:9|g", "x_total:8|g|#zone:b");
 
-        var text = PrometheusText.Of(_series.Read(), Common);
+        var text = PrometheusText.Format(_series.Read(), Common);
 
         var series = text.Split('\n').Where(line => line.Length > 0 && line[0] != '#').Select(line => line[..line.LastIndexOf(' ')]).ToList();
         Assert.Equal(series.Count, series.Distinct().Count());
@@ -104,14 +104,14 @@ public sealed class StatsdTests
     }
 
     [Fact]
-    public async Task A_line_is_served_as_that_of_the_instance_whose_address_it_was_sent_to()
+    public async Task A_line_is_attributed_to_the_instance_whose_address_it_was_sent_to()
     {
         await using var node = await TestNode.InitAsync();
         var port = FreePort();
-        await using var listening = StatsdPort.Open(port, node.Host, _series);
+        await using var listening = StatsdListener.Open(port, node.Host, _series);
         using var client = new UdpClient(AddressFamily.InterNetwork);
 
-        var core = new IPEndPoint(IPAddress.Parse(StatsdAddress.Of(Core)), port);
+        var core = new IPEndPoint(IPAddress.Parse(StatsdAddress.For(Core)), port);
 
         // No instance runs on this node yet, so the lines cannot be attributed and are refused.
         await client.SendAsync("a:1|c\nb:1|c"u8.ToArray(), core);
@@ -121,15 +121,15 @@ public sealed class StatsdTests
         await client.SendAsync("a:1|c"u8.ToArray(), new IPEndPoint(IPAddress.Loopback, port));
         await Within.UntilAsync(() => _series.Lines == (2, 4));
 
-        Assert.All(_series.Read(), figure => Assert.Equal(["core/0", "core"], Assert.Single(figure.Samples).Labels));
+        Assert.All(_series.Read(), metric => Assert.Equal(["core/0", "core"], Assert.Single(metric.Samples).Labels));
 
-        Assert.Throws<Pryvd.Hosting.StartupException>(() => StatsdPort.Open(port, node.Host, _series));
+        Assert.Throws<Pryvd.Hosting.StartupException>(() => StatsdListener.Open(port, node.Host, _series));
     }
 
     [Fact]
     public void Each_instance_has_an_address_of_its_own()
     {
-        var addresses = Enumerable.Range(0, 100).SelectMany(ordinal => new[] { "core", "registry", "a" }.Select(name => StatsdAddress.Of(new InstanceId(name, ordinal)))).ToList();
+        var addresses = Enumerable.Range(0, 100).SelectMany(ordinal => new[] { "core", "registry", "a" }.Select(name => StatsdAddress.For(new InstanceId(name, ordinal)))).ToList();
 
         Assert.Equal(addresses.Count, addresses.Distinct().Count());
         Assert.All(addresses, address => Assert.Matches(@"^127\.[1-9]\d*\.\d+\.\d+$", address));
@@ -142,11 +142,11 @@ public sealed class StatsdTests
         return ((IPEndPoint)socket.LocalEndPoint!).Port;
     }
 
-    private void Say(InstanceId instance, params string[] lines)
+    private void Send(InstanceId instance, params string[] lines)
     {
         foreach (var line in lines)
         {
-            _series.Take(instance, StatsdLine.Parse(line));
+            _series.Record(instance, StatsdLine.Parse(line));
         }
     }
 }

@@ -36,11 +36,11 @@ internal sealed class HookServer : IDisposable
     public (int Status, string Text) Answer { get; set; } = (200, "ok");
 
     /// <summary>Called with the body of each request, before the response is sent.</summary>
-    public Func<string, Task> Arrived { get; set; } = _ => Task.CompletedTask;
+    public Func<string, Task> OnRequest { get; set; } = _ => Task.CompletedTask;
 
     public void Dispose() => _listener.Close();
 
-    private void AnswerTo(HttpListenerResponse response)
+    private void Respond(HttpListenerResponse response)
     {
         try
         {
@@ -65,8 +65,8 @@ internal sealed class HookServer : IDisposable
                 _requests.Add((call.Request.Url!.AbsolutePath, call.Request.Headers["Title"], call.Request.Headers["Authorization"], body));
             }
 
-            await Arrived(body);
-            AnswerTo(call.Response);
+            await OnRequest(body);
+            Respond(call.Response);
         }
     }
 }

@@ -33,7 +33,7 @@ internal sealed class MailServer : IDisposable
     }
 
     /// <summary>The reply to the RCPT command.</summary>
-    public string OfRecipient { get; set; } = "250 ok";
+    public string RecipientReply { get; set; } = "250 ok";
 
     /// <summary>Whether the server offers STARTTLS with a self-signed certificate, as Debian's mail servers do.</summary>
     public bool OffersTls { get; set; }
@@ -47,14 +47,14 @@ internal sealed class MailServer : IDisposable
             using var client = await _listener.AcceptTcpClientAsync();
             try
             {
-                if (await TalkAsync(client.GetStream(), "220 mail.test", OffersTls ? "250-mail.test\r\n250 STARTTLS" : "250 mail.test"))
+                if (await RunSessionAsync(client.GetStream(), "220 mail.test", OffersTls ? "250-mail.test\r\n250 STARTTLS" : "250 mail.test"))
                 {
                     await using var encrypted = new SslStream(client.GetStream());
                     await encrypted.AuthenticateAsServerAsync(Certificate());
-                    await TalkAsync(encrypted, null, "250-mail.test\r\n250 AUTH PLAIN");
+                    await RunSessionAsync(encrypted, null, "250-mail.test\r\n250 AUTH PLAIN");
                 }
             }
-            catch (Exception end) when (end is IOException or System.Security.Authentication.AuthenticationException)
+            catch (Exception failure) when (failure is IOException or System.Security.Authentication.AuthenticationException)
             {
                 // The client disconnected, for example because it does not trust the certificate.
             }
@@ -62,7 +62,7 @@ internal sealed class MailServer : IDisposable
     }
 
     /// <returns>True if the client requested STARTTLS.</returns>
-    private async Task<bool> TalkAsync(Stream stream, string? greeting, string abilities)
+    private async Task<bool> RunSessionAsync(Stream stream, string? greeting, string capabilities)
     {
         using var reader = new StreamReader(stream, leaveOpen: true);
         await using var writer = new StreamWriter(stream, leaveOpen: true) { AutoFlush = true, NewLine = "\r\n" };
@@ -73,7 +73,7 @@ internal sealed class MailServer : IDisposable
 
         while (await reader.ReadLineAsync() is { } line)
         {
-            await writer.WriteLineAsync(line.StartsWith("EHLO", StringComparison.Ordinal) ? abilities : await AnswerAsync(line, reader, writer));
+            await writer.WriteLineAsync(line.StartsWith("EHLO", StringComparison.Ordinal) ? capabilities : await AnswerAsync(line, reader, writer));
             if (line == "STARTTLS")
             {
                 return true;
@@ -93,7 +93,7 @@ internal sealed class MailServer : IDisposable
     {
         if (line.StartsWith("RCPT", StringComparison.OrdinalIgnoreCase))
         {
-            return line.Contains("<unknown@", StringComparison.Ordinal) ? "550 5.1.1 User unknown" : OfRecipient;
+            return line.Contains("<unknown@", StringComparison.Ordinal) ? "550 5.1.1 User unknown" : RecipientReply;
         }
 
         if (line != "DATA")
@@ -108,9 +108,9 @@ internal sealed class MailServer : IDisposable
 
         await writer.WriteLineAsync("354 go on");
         var mail = new List<string>();
-        while (await reader.ReadLineAsync() is { } part && part != ".")
+        while (await reader.ReadLineAsync() is { } bodyLine && bodyLine != ".")
         {
-            mail.Add(part);
+            mail.Add(bodyLine);
         }
 
         lock (_mails)

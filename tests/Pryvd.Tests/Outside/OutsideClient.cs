@@ -4,9 +4,9 @@ using System.Runtime.CompilerServices;
 namespace Pryvd.Tests.Outside;
 
 /// <summary>A third-party gRPC client that runs as a separate process.</summary>
-internal sealed record OutsideClient(string Program, string Script, string[] Probe)
+internal sealed record OutsideClient(string Executable, string Script, string[] Probe)
 {
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(90);
 
     public static readonly OutsideClient Python = new("/usr/bin/python3", Source("python/client.py"), ["-c", "import grpc"]);
 
@@ -19,11 +19,11 @@ internal sealed record OutsideClient(string Program, string Script, string[] Pro
         try
         {
             var (exitCode, output) = RunAsync(Probe).GetAwaiter().GetResult();
-            return exitCode == 0 ? null : $"{Program} has no gRPC client; run tests/install-clients.sh. {output}";
+            return exitCode == 0 ? null : $"{Executable} has no gRPC client; run tests/install-clients.sh. {output}";
         }
         catch (System.ComponentModel.Win32Exception e)
         {
-            return $"{Program} cannot be run: {e.Message}. Run tests/install-clients.sh.";
+            return $"{Executable} cannot be run: {e.Message}. Run tests/install-clients.sh.";
         }
     }
 
@@ -40,7 +40,7 @@ internal sealed record OutsideClient(string Program, string Script, string[] Pro
 
     private async Task<(int ExitCode, string Output)> RunAsync(string[] arguments)
     {
-        var start = new ProcessStartInfo(Program, arguments)
+        var start = new ProcessStartInfo(Executable, arguments)
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
@@ -49,7 +49,7 @@ internal sealed record OutsideClient(string Program, string Script, string[] Pro
         using var process = Process.Start(start)!;
         var output = process.StandardOutput.ReadToEndAsync();
         var errors = process.StandardError.ReadToEndAsync();
-        using var deadline = new CancellationTokenSource(_patience);
+        using var deadline = new CancellationTokenSource(_timeout);
         try
         {
             await process.WaitForExitAsync(deadline.Token).ConfigureAwait(false);

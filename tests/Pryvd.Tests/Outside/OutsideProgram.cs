@@ -15,7 +15,7 @@ internal static class OutsideProgram
         var errors = process.StandardError.ReadToEndAsync();
         await process.StandardInput.WriteAsync(input);
         process.StandardInput.Close();
-        await process.WaitForExitAsync().WaitAsync(Within.Patience);
+        await process.WaitForExitAsync().WaitAsync(Within.DefaultTimeout);
         Assert.True(process.ExitCode == 0, $"{program} exited with code {process.ExitCode}: {await errors}{await output}");
         return await output;
     }

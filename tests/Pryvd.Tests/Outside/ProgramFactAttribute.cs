@@ -11,8 +11,8 @@ internal sealed class ProgramFactAttribute : FactAttribute
     public ProgramFactAttribute(string program, bool asRoot = false)
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':');
-        var isThere = folders.Any(folder => File.Exists(Path.Combine(folder, program)));
-        Skip = isThere || Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1" ? null : $"{program} is missing; run tests/install-clients.sh";
+        var isInstalled = folders.Any(folder => File.Exists(Path.Combine(folder, program)));
+        Skip = isInstalled || Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1" ? null : $"{program} is missing; run tests/install-clients.sh";
         Skip = asRoot && Environment.UserName != "root" ? "only root can do this" : Skip;
     }
 }

@@ -59,32 +59,32 @@ public sealed class MessageLinkTests
     [InlineData(-1, true)]
     [InlineData(0, false)]
     [InlineData(1, false)]
-    public async Task Who_only_asks_hears_of_a_later_epoch_and_of_nothing_else(int difference, bool isLater)
+    public async Task An_epoch_query_reports_only_a_later_epoch(int difference, bool isLater)
     {
         await using var node = await TestNode.InitAsync();
         var session = (MemberSession)node.Session;
-        using var deadline = new CancellationTokenSource(Within.Patience);
+        using var deadline = new CancellationTokenSource(Within.DefaultTimeout);
         var link = await session.Channels.LinkAsync(session.NodeId, node.Host.Address, PeerProtocol.Messages, deadline.Token);
         await using var stream = link.Stream;
         var own = session.LogIdentity with { Epoch = new Epoch(session.Epoch.Value + difference) };
-        Assert.Equal(isLater ? session.Epoch.Value : 0, (await LinkQuestion.AskAsync(stream, PeerProtocol.QuestionOf(own), deadline.Token)).NewerEpoch);
+        Assert.Equal(isLater ? session.Epoch.Value : 0, (await LinkQuery.QueryAsync(stream, PeerProtocol.QuestionOf(own), deadline.Token)).NewerEpoch);
     }
 
     [Fact]
-    public async Task Who_asks_and_is_hung_up_on_hears_so()
+    public async Task An_epoch_query_throws_when_the_connection_is_closed()
     {
         using var silence = new MemoryStream();
-        await Assert.ThrowsAsync<IOException>(() => LinkQuestion.AskAsync(silence, PeerProtocol.QuestionOf(new LogIdentity(Guid.Empty, new MemberId(1), Epoch.First)), CancellationToken.None));
+        await Assert.ThrowsAsync<IOException>(() => LinkQuery.QueryAsync(silence, PeerProtocol.QuestionOf(new LogIdentity(Guid.Empty, new MemberId(1), Epoch.First)), CancellationToken.None));
     }
 
     [Fact]
-    public async Task Messages_that_come_with_the_opening_are_taken_and_a_larger_one_than_is_allowed_is_not()
+    public async Task Messages_sent_with_the_opening_are_accepted_and_an_oversized_one_is_refused()
     {
         await using var node = await TestNode.InitAsync();
         var session = (MemberSession)node.Session;
         await session.Runner.ChangeAsync([new MemberChange.Put(new Member(Other, session.NodeId, "127.0.0.1:1", MemberRole.Learner))]);
         await using var link = await TestLink.DialAsync(session, node.Host.Address);
-        var (opening, message) = (LinkRecords.Of(TestLink.OpeningOf(session)), PreVoteOf(session));
+        var (opening, message) = (LinkRecords.Encode(TestLink.OpeningOf(session)), PreVoteOf(session));
         await link.WriteAsync([.. opening, .. LengthOf(message.Length), .. message, .. LengthOf(PeerProtocol.MaxMessageBytes + 1)]);
 
         Assert.Equal((int)StatusCode.OK, (await link.AnswerAsync()).Status);
@@ -97,20 +97,20 @@ public sealed class MessageLinkTests
     /// either.
     /// </summary>
     [Fact]
-    public async Task A_member_that_is_not_in_our_configuration_is_answered_where_it_says()
+    public async Task A_member_outside_our_configuration_is_answered_at_the_address_it_gives()
     {
         await using var node = await TestNode.InitAsync();
         var session = (MemberSession)node.Session;
         using var answers = new TcpListener(IPAddress.Loopback, 0);
         answers.Start();
         await using var link = await TestLink.DialAsync(session, node.Host.Address);
-        await link.WriteAsync(LinkRecords.Of(PeerProtocol.OpeningOf(session.LogIdentity with { Member = Other }, answers.LocalEndpoint.ToString()!)));
+        await link.WriteAsync(LinkRecords.Encode(PeerProtocol.OpeningOf(session.LogIdentity with { Member = Other }, answers.LocalEndpoint.ToString()!)));
         Assert.Equal((int)StatusCode.OK, (await link.AnswerAsync()).Status);
         await session.Runner.ChangeAsync([new MemberChange.Put(new Member(new MemberId(0xDEF), "another", "127.0.0.1:1", MemberRole.Learner))]);
 
         await link.SendAsync([PreVoteOf(session)]);
 
-        using var deadline = new CancellationTokenSource(Within.Patience);
+        using var deadline = new CancellationTokenSource(Within.DefaultTimeout);
         using var answer = await answers.AcceptTcpClientAsync(deadline.Token);
         Assert.True(answer.Connected);
     }
@@ -120,7 +120,7 @@ public sealed class MessageLinkTests
     /// about it.
     /// </summary>
     [Fact]
-    public async Task A_member_that_calls_from_elsewhere_is_answered_there_and_others_hear_where_it_is()
+    public async Task A_member_with_a_new_address_is_answered_there_and_the_address_is_shared()
     {
         await using var node = await TestNode.InitAsync();
         var session = (MemberSession)node.Session;
@@ -129,16 +129,16 @@ public sealed class MessageLinkTests
         answers.Start();
         var here = answers.LocalEndpoint.ToString()!;
         await using var link = await TestLink.DialAsync(session, node.Host.Address);
-        await link.WriteAsync(LinkRecords.Of(PeerProtocol.OpeningOf(session.LogIdentity with { Member = Other }, here)));
+        await link.WriteAsync(LinkRecords.Encode(PeerProtocol.OpeningOf(session.LogIdentity with { Member = Other }, here)));
 
         Assert.Equal((session.NodeId, here), (await link.AnswerAsync()).Moved.Select(moved => (moved.NodeId, moved.Address)).Single());
-        using var deadline = new CancellationTokenSource(Within.Patience);
+        using var deadline = new CancellationTokenSource(Within.DefaultTimeout);
         using var answer = await answers.AcceptTcpClientAsync(deadline.Token);
         Assert.True(answer.Connected);
     }
 
     [Fact]
-    public async Task A_member_of_another_node_is_not_spoken_for()
+    public async Task A_node_cannot_send_as_the_member_of_another_node()
     {
         await using var node = await TestNode.InitAsync();
         var session = (MemberSession)node.Session;
@@ -175,13 +175,13 @@ public sealed class MessageLinkTests
     }
 
     [Fact]
-    public async Task Who_takes_messages_says_so_again_while_they_come()
+    public async Task The_receiver_keeps_acknowledging_while_messages_arrive()
     {
         await using var node = await TestNode.InitAsync();
         var session = (MemberSession)node.Session;
         await using var link = await TestLink.OpenAsync(session, node.Host.Address);
         Assert.Equal((int)StatusCode.OK, (await link.AnswerAsync()).Status);
-        node.Clock.Passed += LinkPulse.Pace;
+        node.Clock.Passed += LinkHeartbeat.AckInterval;
         await link.SendAsync([PreVoteOf(session)]);
 
         Assert.Equal((int)StatusCode.OK, (await link.AnswerAsync()).Status);
@@ -212,6 +212,6 @@ public sealed class MessageLinkTests
             default: return LengthOf(-1);
         }
 
-        return LinkRecords.Of(good);
+        return LinkRecords.Encode(good);
     }
 }

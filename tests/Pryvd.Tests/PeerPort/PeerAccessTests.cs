@@ -14,7 +14,7 @@ namespace Pryvd.Tests.PeerPort;
 public sealed class PeerAccessTests
 {
     [Fact]
-    public async Task G6_a_connection_that_was_refused_by_another_cluster_is_judged_anew_when_the_node_has_changed_clusters()
+    public async Task G6_a_refused_connection_is_checked_again_after_the_node_has_changed_clusters()
     {
         await using var ours = new Machine("ours", "dc1");
         await using var moves = new Machine("moves", "dc1");
@@ -47,5 +47,5 @@ public sealed class PeerAccessTests
     });
 
     private static async Task<HelloReply> HelloAsync(GrpcChannel channel) =>
-        await new Peer.PeerClient(channel).HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + Within.Patience);
+        await new Peer.PeerClient(channel).HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + Within.DefaultTimeout);
 }

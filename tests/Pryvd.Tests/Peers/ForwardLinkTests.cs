@@ -19,10 +19,10 @@ public sealed class ForwardLinkTests
     private static readonly Task StaysLeader = new TaskCompletionSource().Task;
 
     [Fact]
-    public async Task Calls_that_are_under_way_together_each_get_their_own_answer()
+    public async Task Concurrent_calls_each_get_their_own_answer()
     {
         await using var node = await TestNode.InitAsync();
-        var calls = Enumerable.Range(0, 200).Select(i => AskAsync(node, SetCall(node, $"key{i}", i % 2 == 0 ? "1" : "no json"))).ToList();
+        var calls = Enumerable.Range(0, 200).Select(i => ForwardAsync(node, SetCall(node, $"key{i}", i % 2 == 0 ? "1" : "no json"))).ToList();
         var answers = await Task.WhenAll(calls);
 
         Assert.All(answers.Where((_, i) => i % 2 == 0), answer => Assert.Equal((int)StatusCode.OK, answer.Status));
@@ -32,77 +32,77 @@ public sealed class ForwardLinkTests
     }
 
     [Fact]
-    public async Task What_the_leader_does_not_know_and_what_is_asked_for_another_node_is_refused_with_the_reason()
+    public async Task An_unknown_method_and_a_call_for_another_node_are_refused_with_the_reason()
     {
         await using var node = await TestNode.InitAsync();
-        var unknown = await AskAsync(node, new ForwardRequest { Method = "/pryv.v1.Vars/Nothing" });
+        var unknown = await ForwardAsync(node, new ForwardRequest { Method = "/pryv.v1.Vars/Nothing" });
         var other = new AgentReport { NodeId = "another" }.ToByteString();
-        var spokenFor = await AskAsync(node, new ForwardRequest { Method = "/pryv.internal.v1.Peer/ReportAgent", Request = other });
+        var impersonated = await ForwardAsync(node, new ForwardRequest { Method = "/pryv.internal.v1.Peer/ReportAgent", Request = other });
 
         Assert.Equal((int)StatusCode.Unimplemented, unknown.Status);
-        Assert.Equal(((int)StatusCode.PermissionDenied, true), (spokenFor.Status, spokenFor.Message.Contains("for itself", StringComparison.Ordinal)));
+        Assert.Equal(((int)StatusCode.PermissionDenied, true), (impersonated.Status, impersonated.Message.Contains("for itself", StringComparison.Ordinal)));
     }
 
     [Theory]
     [InlineData(new byte[] { 3, 0, 0, 0, 0xFF, 0xFF, 0xFF })]
     [InlineData(new byte[] { 0xFF, 0xFF, 0xFF, 0xFF })]
     [InlineData(new byte[] { 0, 0, 0, 0x7F })]
-    public async Task What_is_no_call_ends_the_link_with_the_reason(byte[] nonsense)
+    public async Task A_malformed_call_closes_the_link_with_the_reason(byte[] nonsense)
     {
         await using var node = await TestNode.InitAsync();
-        using var deadline = new CancellationTokenSource(Within.Patience);
+        using var deadline = new CancellationTokenSource(Within.DefaultTimeout);
         var link = await node.Session.Channels.LinkAsync(node.Session.NodeId, node.Host.Address, PeerProtocol.Calls, deadline.Token);
         await using var stream = link.Stream;
         await stream.WriteAsync(nonsense, deadline.Token);
         var answer = ForwardAnswer.Parser.ParseFrom(
-            await LinkRecords.FirstAsync(System.IO.Pipelines.PipeReader.Create(stream), LinkRecords.MaxAnswerBytes, deadline.Token));
+            await LinkRecords.ReadFirstAsync(System.IO.Pipelines.PipeReader.Create(stream), LinkRecords.MaxAnswerBytes, deadline.Token));
 
         Assert.Equal((0, (int)StatusCode.Internal), (answer.Id, answer.Reply.Status));
         Assert.Contains("Malformed message", answer.Reply.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_call_is_given_up_when_its_time_is_over_its_caller_gone_or_another_leads()
+    public async Task A_call_fails_on_timeout_cancellation_or_leader_change()
     {
-        using var link = new ForwardLink(_ => Task.FromResult(new OpenLink(new Silence(), CancellationToken.None)));
-        using var gone = new CancellationTokenSource();
-        var late = link.CallAsync(new ForwardRequest(), CallPatience.For(TimeSpan.Zero, StaysLeader, CancellationToken.None));
-        var cancelled = link.CallAsync(new ForwardRequest(), CallPatience.For(Within.Patience, StaysLeader, gone.Token));
-        var moved = link.CallAsync(new ForwardRequest(), CallPatience.For(Within.Patience, Task.CompletedTask, CancellationToken.None));
-        var waiting = link.CallAsync(new ForwardRequest(), CallPatience.For(Within.Patience, StaysLeader, CancellationToken.None));
-        await gone.CancelAsync();
+        using var link = new ForwardLink(_ => Task.FromResult(new OpenLink(new SilentStream(), CancellationToken.None)));
+        using var caller = new CancellationTokenSource();
+        var late = link.CallAsync(new ForwardRequest(), CallDeadline.For(TimeSpan.Zero, StaysLeader, CancellationToken.None));
+        var cancelled = link.CallAsync(new ForwardRequest(), CallDeadline.For(Within.DefaultTimeout, StaysLeader, caller.Token));
+        var moved = link.CallAsync(new ForwardRequest(), CallDeadline.For(Within.DefaultTimeout, Task.CompletedTask, CancellationToken.None));
+        var waiting = link.CallAsync(new ForwardRequest(), CallDeadline.For(Within.DefaultTimeout, StaysLeader, CancellationToken.None));
+        await caller.CancelAsync();
 
-        await Assert.ThrowsAsync<TimeoutException>(() => late.WaitAsync(Within.Patience));
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled.WaitAsync(Within.Patience));
-        Assert.Equal(StatusCode.Unavailable, (await Assert.ThrowsAsync<RpcException>(() => moved.WaitAsync(Within.Patience))).StatusCode);
+        await Assert.ThrowsAsync<TimeoutException>(() => late.WaitAsync(Within.DefaultTimeout));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled.WaitAsync(Within.DefaultTimeout));
+        Assert.Equal(StatusCode.Unavailable, (await Assert.ThrowsAsync<RpcException>(() => moved.WaitAsync(Within.DefaultTimeout))).StatusCode);
         Assert.False(waiting.IsCompleted);
     }
 
     [Fact]
-    public async Task A_link_that_breaks_gives_up_the_calls_that_wait_and_takes_no_more()
+    public async Task A_broken_link_fails_pending_calls_and_accepts_no_new_ones()
     {
-        using var over = new CancellationTokenSource();
-        using var link = new ForwardLink(_ => Task.FromResult(new OpenLink(new Silence(), over.Token)));
-        var waiting = link.CallAsync(new ForwardRequest(), CallPatience.For(Within.Patience, StaysLeader, CancellationToken.None));
-        await over.CancelAsync();
+        using var closed = new CancellationTokenSource();
+        using var link = new ForwardLink(_ => Task.FromResult(new OpenLink(new SilentStream(), closed.Token)));
+        var waiting = link.CallAsync(new ForwardRequest(), CallDeadline.For(Within.DefaultTimeout, StaysLeader, CancellationToken.None));
+        await closed.CancelAsync();
 
-        await Assert.ThrowsAsync<RpcException>(() => waiting.WaitAsync(Within.Patience));
+        await Assert.ThrowsAsync<RpcException>(() => waiting.WaitAsync(Within.DefaultTimeout));
         Assert.True(link.IsBroken);
-        await Assert.ThrowsAsync<RpcException>(() => link.CallAsync(new ForwardRequest(), CallPatience.For(Within.Patience, StaysLeader, CancellationToken.None)));
+        await Assert.ThrowsAsync<RpcException>(() => link.CallAsync(new ForwardRequest(), CallDeadline.For(Within.DefaultTimeout, StaysLeader, CancellationToken.None)));
     }
 
-    private static Task<ForwardReply> AskAsync(TestNode node, ForwardRequest request) => node.Session.Forwarding.CallAsync(
-        new PeerAt(node.Session.NodeId, node.Host.Address), request, CallPatience.For(Within.Patience, StaysLeader, CancellationToken.None));
+    private static Task<ForwardReply> ForwardAsync(TestNode node, ForwardRequest request) => node.Session.Forwarding.CallAsync(
+        new PeerEndpoint(node.Session.NodeId, node.Host.Address), request, CallDeadline.For(Within.DefaultTimeout, StaysLeader, CancellationToken.None));
 
     private static ForwardRequest SetCall(TestNode node, string key, string json)
     {
-        var request = Ask.Set("", key, json);
+        var request = TestCalls.Set("", key, json);
         RequestIds.Ensure(request, node.Session.Store.Applied);
-        return new ForwardRequest { Method = Set, Request = request.ToByteString(), Actor = ActorMessage.Of(new Actor("n1", 0, 1)) };
+        return new ForwardRequest { Method = Set, Request = request.ToByteString(), Actor = ActorMessage.ToProto(new Actor("n1", 0, 1)) };
     }
 
     /// <summary>A connection that accepts all writes and never responds.</summary>
-    private sealed class Silence : MemoryStream
+    private sealed class SilentStream : MemoryStream
     {
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {

@@ -10,11 +10,11 @@ namespace Pryvd.Tests.Peers;
 /// <summary>Invariant 10: a full connection blocks no caller, and messages are written in order.</summary>
 public sealed class LinkWriterTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
     private readonly Channel<Message> _waiting = Channel.CreateUnbounded<Message>();
 
     [Fact]
-    public async Task Many_threads_write_all_of_it_once_and_in_order_whether_the_connection_takes_it_at_once_or_not()
+    public async Task Concurrent_writers_send_every_message_once_and_in_order_even_on_a_slow_connection()
     {
         using var stream = new SlowStream(new Random(7));
         var writer = new LinkWriter<Message>(stream, _waiting.Reader, (to, message) => LinkRecords.Write(to, MessageCodec.Encode(message).Span));
@@ -32,21 +32,21 @@ public sealed class LinkWriterTests
                 writer.Pump();
             }
         })).ToArray();
-        await Task.WhenAll(threads).WaitAsync(Patience);
-        await stream.ReachedAsync(2000, Patience);
+        await Task.WhenAll(threads).WaitAsync(TestTimeout);
+        await stream.ReachedAsync(2000, TestTimeout);
 
         Assert.Equal(Enumerable.Range(0, 2000).Select(i => (long)i), stream.Ids());
     }
 
     [Fact]
-    public async Task A_connection_that_breaks_says_so_once_and_is_written_to_no_more()
+    public async Task A_broken_connection_is_reported_once_and_gets_no_more_writes()
     {
         using var stream = new SlowStream(new Random(1)) { Breaks = true };
         var writer = new LinkWriter<Message>(stream, _waiting.Reader, (to, message) => LinkRecords.Write(to, MessageCodec.Encode(message).Span));
         _waiting.Writer.TryWrite(MessageOf(1));
         writer.Pump();
 
-        await Assert.ThrowsAsync<IOException>(() => writer.Broken.WaitAsync(Patience));
+        await Assert.ThrowsAsync<IOException>(() => writer.Broken.WaitAsync(TestTimeout));
         _waiting.Writer.TryWrite(MessageOf(2));
         writer.Pump();
         Assert.Equal(1, stream.Writes);
@@ -92,7 +92,7 @@ public sealed class LinkWriterTests
             }
         }
 
-        public Task ReachedAsync(int count, TimeSpan patience)
+        public Task ReachedAsync(int count, TimeSpan timeout)
         {
             Volatile.Write(ref _count, count);
             if (Ids().Count >= count)
@@ -100,7 +100,7 @@ public sealed class LinkWriterTests
                 _all.TrySetResult();
             }
 
-            return _all.Task.WaitAsync(patience);
+            return _all.Task.WaitAsync(timeout);
         }
 
         public IReadOnlyList<long> Ids()

@@ -13,33 +13,33 @@ namespace Pryvd.Tests.Peers;
 /// <summary>M2: a restarted member depends on the leader's link reconnecting.</summary>
 public sealed class PeerLinkTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task A_pause_between_attempts_ends_when_the_other_side_calls()
+    public async Task The_backoff_ends_when_the_other_side_connects()
     {
         using var attempts = new SemaphoreSlim(0);
-        Task<OpenLink> NobodyAsync(CancellationToken cancel)
+        Task<OpenLink> UnavailableAsync(CancellationToken cancel)
         {
             attempts.Release();
             throw new RpcException(new Status(StatusCode.Unavailable, "nobody answers there"));
         }
 
-        var clock = new ShortPausesOnly();
-        await using var link = NewLink(NobodyAsync, clock);
+        var clock = new ShortDelayClock();
+        await using var link = NewLink(UnavailableAsync, clock);
         link.Send(SomeMessage);
-        await clock.LongPause.Task.WaitAsync(Patience);
+        await clock.LongDelayStarted.Task.WaitAsync(TestTimeout);
         while (attempts.Wait(0))
         {
         }
 
-        link.Called();
+        link.OnPeerConnected();
 
-        Assert.True(await attempts.WaitAsync(Patience), "the link still pauses");
+        Assert.True(await attempts.WaitAsync(TestTimeout), "the link still pauses");
     }
 
     [Fact]
-    public async Task What_nobody_foresaw_ends_one_attempt_and_not_the_link()
+    public async Task An_unexpected_exception_fails_one_attempt_but_not_the_link()
     {
         using var attempts = new SemaphoreSlim(0);
         Task<OpenLink> BrokenAsync(CancellationToken cancel)
@@ -51,33 +51,33 @@ public sealed class PeerLinkTests
         await using var link = NewLink(BrokenAsync, TimeProvider.System);
         link.Send(SomeMessage);
 
-        Assert.True(await attempts.WaitAsync(Patience) && await attempts.WaitAsync(Patience), "it was tried once");
+        Assert.True(await attempts.WaitAsync(TestTimeout) && await attempts.WaitAsync(TestTimeout), "it was tried once");
     }
 
     [Fact]
-    public async Task Another_connection_is_opened_when_the_certificate_was_renewed_or_the_other_side_takes_nothing()
+    public async Task A_new_connection_is_opened_when_the_certificate_is_renewed_or_the_peer_stops_acknowledging()
     {
-        var (clock, pipes) = (new ShiftedClock(), Channel.CreateUnbounded<(Silence Stream, CancellationTokenSource Over)>());
+        var (clock, pipes) = (new ShiftedClock(), Channel.CreateUnbounded<(SilentStream Stream, CancellationTokenSource Over)>());
         Task<OpenLink> DialAsync(CancellationToken cancel)
         {
-            var opened = (new Silence(), new CancellationTokenSource());
+            var opened = (new SilentStream(), new CancellationTokenSource());
             pipes.Writer.TryWrite(opened);
             return Task.FromResult(new OpenLink(opened.Item1, opened.Item2.Token));
         }
 
         await using var link = NewLink(DialAsync, clock);
         link.Send(SomeMessage);
-        var first = await pipes.Reader.ReadAsync().AsTask().WaitAsync(Patience);
-        await first.Stream.Written.WaitAsync(Patience);
+        var first = await pipes.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
+        await first.Stream.Written.WaitAsync(TestTimeout);
         await first.Over.CancelAsync();
         var second = await NextAsync(TimeSpan.Zero);
-        await second.Stream.Written.WaitAsync(Patience);
-        await NextAsync(LinkPulse.Patience);
+        await second.Stream.Written.WaitAsync(TestTimeout);
+        await NextAsync(LinkHeartbeat.AckTimeout);
 
         // A message that goes to the old connection is lost. Raft would resend it, so the test does too.
-        async Task<(Silence Stream, CancellationTokenSource Over)> NextAsync(TimeSpan passing)
+        async Task<(SilentStream Stream, CancellationTokenSource Over)> NextAsync(TimeSpan passing)
         {
-            (Silence Stream, CancellationTokenSource Over) next = default;
+            (SilentStream Stream, CancellationTokenSource Over) next = default;
             await Within.UntilAsync(() =>
             {
                 clock.Passed += passing;
@@ -94,7 +94,7 @@ public sealed class PeerLinkTests
         new("other", id => id, dial, _ => new LinkOpening(), new PeerNotices(), _ => { }, 16, clock, NullLogger.Instance);
 
     /// <summary>A connection that accepts all writes and never responds.</summary>
-    private sealed class Silence : MemoryStream
+    private sealed class SilentStream : MemoryStream
     {
         private readonly TaskCompletionSource _messages = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private int _writes;
@@ -120,15 +120,15 @@ public sealed class PeerLinkTests
     }
 
     /// <summary>Delays of up to 20 ms elapse normally; longer delays never end.</summary>
-    private sealed class ShortPausesOnly : TimeProvider
+    private sealed class ShortDelayClock : TimeProvider
     {
-        public TaskCompletionSource LongPause { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource LongDelayStarted { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
             if (dueTime > TimeSpan.FromMilliseconds(20))
             {
-                LongPause.TrySetResult();
+                LongDelayStarted.TrySetResult();
                 dueTime = Timeout.InfiniteTimeSpan;
             }
 

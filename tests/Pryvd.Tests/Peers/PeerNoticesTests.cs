@@ -6,30 +6,30 @@ namespace Pryvd.Tests.Peers;
 /// <summary>V4: the log warns about peers that stay unreachable, but not about every restart.</summary>
 public sealed class PeerNoticesTests
 {
-    private static readonly PeerNotice Away = new("connection refused", Refused: false, Denied: false);
+    private static readonly PeerNotice Unreachable = new("connection refused", Refused: false, Denied: false);
 
     [Fact]
-    public void A_peer_that_restarts_is_no_news_and_one_that_stays_away_is_one_once()
+    public void A_restart_is_not_reported_and_a_lasting_outage_is_reported_once()
     {
         var (clock, notices) = (new ShiftedClock(), new PeerNotices());
-        Assert.False(notices.Put("n2", Away, clock));
-        clock.Passed += PeerNotices.Restart / 2;
-        Assert.False(notices.Put("n2", Away, clock));
-        clock.Passed += PeerNotices.Restart / 2;
-        Assert.True(notices.Put("n2", Away, clock));
-        Assert.False(notices.Put("n2", Away, clock));
+        Assert.False(notices.Record("n2", Unreachable, clock));
+        clock.Passed += PeerNotices.RestartGrace / 2;
+        Assert.False(notices.Record("n2", Unreachable, clock));
+        clock.Passed += PeerNotices.RestartGrace / 2;
+        Assert.True(notices.Record("n2", Unreachable, clock));
+        Assert.False(notices.Record("n2", Unreachable, clock));
     }
 
     [Fact]
-    public void Two_restarts_with_silence_between_them_are_not_one_absence()
+    public void Two_restarts_far_apart_do_not_count_as_one_outage()
     {
         var (clock, notices) = (new ShiftedClock(), new PeerNotices());
-        Assert.False(notices.Put("n2", Away, clock));
+        Assert.False(notices.Record("n2", Unreachable, clock));
         clock.Passed += TimeSpan.FromDays(2);
-        Assert.False(notices.Put("n2", Away, clock));
+        Assert.False(notices.Record("n2", Unreachable, clock));
     }
 
     [Fact]
-    public void A_refusal_is_told_at_once() =>
-        Assert.True(new PeerNotices().Put("n2", new PeerNotice("it was removed", Refused: true, Denied: true), new ShiftedClock()));
+    public void A_rejection_is_reported_immediately() =>
+        Assert.True(new PeerNotices().Record("n2", new PeerNotice("it was removed", Refused: true, Denied: true), new ShiftedClock()));
 }

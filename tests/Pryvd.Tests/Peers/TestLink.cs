@@ -10,7 +10,7 @@ namespace Pryvd.Tests.Peers;
 /// <summary>A raw link to a node's peer port, on which a test can write arbitrary bytes.</summary>
 internal sealed class TestLink(SslStream stream) : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>Connects with the node's own certificate, so that the link is accepted as part of the cluster.</summary>
     public static async Task<TestLink> DialAsync(ClusterSession session, string address) =>
@@ -20,7 +20,7 @@ internal sealed class TestLink(SslStream stream) : IAsyncDisposable
     public static async Task<TestLink> OpenAsync(MemberSession session, string address)
     {
         var link = await DialAsync(session, address);
-        await link.WriteAsync(LinkRecords.Of(OpeningOf(session)));
+        await link.WriteAsync(LinkRecords.Encode(OpeningOf(session)));
         return link;
     }
 
@@ -49,9 +49,9 @@ internal sealed class TestLink(SslStream stream) : IAsyncDisposable
     public async Task<LinkAnswer> AnswerAsync()
     {
         var length = new byte[4];
-        await stream.ReadExactlyAsync(length).AsTask().WaitAsync(Patience);
+        await stream.ReadExactlyAsync(length).AsTask().WaitAsync(TestTimeout);
         var record = new byte[BitConverter.ToInt32(length)];
-        await stream.ReadExactlyAsync(record).AsTask().WaitAsync(Patience);
+        await stream.ReadExactlyAsync(record).AsTask().WaitAsync(TestTimeout);
         return LinkAnswer.Parser.ParseFrom(record);
     }
 
@@ -61,7 +61,7 @@ internal sealed class TestLink(SslStream stream) : IAsyncDisposable
         try
         {
             await stream.ShutdownAsync();
-            await stream.CopyToAsync(Stream.Null).WaitAsync(Patience);
+            await stream.CopyToAsync(Stream.Null).WaitAsync(TestTimeout);
         }
         catch (IOException)
         {

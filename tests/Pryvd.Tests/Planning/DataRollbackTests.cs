@@ -23,9 +23,9 @@ public sealed class DataRollbackTests
     private const string Old = "old";
     private static readonly InstanceId Db = new("db", 0);
 
-    private readonly MemoryRecords _records = MakeRunning.Cluster(3).Raised();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster(3).WithLatestVersion();
     private readonly Dictionary<InstanceId, ImmutableList<string>> _data = [];
-    private readonly Dictionary<InstanceId, (KeptCopy Copy, ImmutableList<string> Data)> _kept = [];
+    private readonly Dictionary<InstanceId, (PreUpdateSnapshot Copy, ImmutableList<string> Data)> _kept = [];
     private readonly Dictionary<InstanceId, int> _oldWrites = [];
     private readonly HashSet<string> _crashing = [];
     private bool _copiesFail;
@@ -77,10 +77,10 @@ public sealed class DataRollbackTests
     [InlineData(false)]
     public void An_update_of_instances_that_were_not_running_keeps_a_copy(bool isScaledToZero)
     {
-        Commit(isScaledToZero ? MakeRunning.Put(Spec(Old, count: 0)) : MakeRunning.Change("db", stopped: true));
+        Commit(isScaledToZero ? ComponentCommandBuilder.Put(Spec(Old, count: 0)) : ComponentCommandBuilder.Change("db", stopped: true));
         Until(() => State.Running.Assignments.All.All(assignment => !isScaledToZero && !assignment.Wanted));
         Apply("new");
-        Commit(MakeRunning.Change("db", stopped: false));
+        Commit(ComponentCommandBuilder.Change("db", stopped: false));
         Until(() => _data[Db].Contains("new"));
         _crashing.Add("new");
         AssertRolledBack();
@@ -122,18 +122,18 @@ public sealed class DataRollbackTests
         switch (command)
         {
             case "restart":
-                Commit(MakeRunning.Change("db", restartAll: true));
+                Commit(ComponentCommandBuilder.Change("db", restartAll: true));
                 break;
             case "stop":
-                Commit(MakeRunning.Change("db", stopped: true));
+                Commit(ComponentCommandBuilder.Change("db", stopped: true));
                 Step();
-                Commit(MakeRunning.Change("db", stopped: false));
+                Commit(ComponentCommandBuilder.Change("db", stopped: false));
                 break;
             case "cancel":
-                Put(new JobChange(JobRules.Cancel(State, JobRules.OpenJobOn(State, Db)!, isNow: true)!, []));
+                Put(new JobChange(JobRules.Cancel(State, JobRules.OpenJobOn(State, Db)!, stopNow: true)!, []));
                 break;
             default:
-                Commit(MakeRunning.Put(Spec(Old, count: 2) with { Command = [Old, "--verbose"] }));
+                Commit(ComponentCommandBuilder.Put(Spec(Old, count: 2) with { Command = [Old, "--verbose"] }));
                 break;
         }
 
@@ -146,7 +146,7 @@ public sealed class DataRollbackTests
         Apply("new");
         Settle();
         RollBack(withData: true);
-        Put(new JobChange(MoveJob.Of(Db, State.Nodes.Find(First.Standby!.Value)!.Name), []));
+        Put(new JobChange(MoveJob.Create(Db, State.Nodes.Find(First.Standby!.Value)!.Name), []));
         Until(() => First.HomeJob > 0);
         Assert.False(First.Wanted);
         AssertRolledBack();
@@ -173,7 +173,7 @@ public sealed class DataRollbackTests
         Until(() => _data[Db].Contains("new"));
         var (copy, data) = _kept[Db];
         _kept.Remove(Db);
-        FailOver(copy.MomentMs, data);
+        FailOver(copy.SnapshotTimeMs, data);
         Until(() => _data[Db].Contains("new"));
         _crashing.Add("new");
         AssertRolledBack();
@@ -184,13 +184,13 @@ public sealed class DataRollbackTests
     {
         Apply("new");
         Until(() => _data[Db].Contains("new"));
-        Commit(MakeRunning.Decide(MakeRunning.Decision(_records, JobDecision.Replace, "db", 0)));
+        Commit(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, JobDecision.Replace, "db", 0)));
         _crashing.Add("new");
         Until(() => Component.Update.Failed > 0);
 
-        Assert.Empty(DataReturns.Due(State, Input().StandbyOf, NowMs));
-        Assert.True(Planner.Plan(Input()).Waits.Single(wait => wait.Instance == Db).NeedsPerson);
-        Assert.Equal(UpdateStanding.Halted, UpdateStory.Of(State, Component).Standing);
+        Assert.Empty(DataRollbackScheduler.Due(State, Input().StandbyOf, NowMs));
+        Assert.True(Planner.Plan(Input()).Waits.Single(wait => wait.Instance == Db).NeedsOperator);
+        Assert.Equal(UpdatePhase.Halted, UpdateProgress.From(State, Component).Phase);
     }
 
     [Fact]
@@ -221,18 +221,18 @@ public sealed class DataRollbackTests
         Assert.All(_data, data => Assert.Equal(Enumerable.Repeat(Old, _oldWrites[data.Key]), data.Value));
     }
 
-    private static ComponentSpec Spec(string program, int count) => MakeRunning.Spec("db", count) with
+    private static ComponentSpec Spec(string program, int count) => ComponentCommandBuilder.Spec("db", count) with
     {
         Command = [program],
         Home = HomePolicy.Wait,
-        Update = UpdatePolicy.Default with { BringsDataBack = true, HealthyForMs = 3_000, DeadlineMs = 20_000 },
+        Update = UpdatePolicy.Default with { RollsBackData = true, HealthyForMs = 3_000, DeadlineMs = 20_000 },
     };
 
-    private void Apply(string program, int count = 2) => Commit(MakeRunning.Put(Spec(program, count)));
+    private void Apply(string program, int count = 2) => Commit(ComponentCommandBuilder.Put(Spec(program, count)));
 
     private void RollBack(bool withData)
     {
-        var envelope = MakeRunning.Put(Spec(Old, count: 2));
+        var envelope = ComponentCommandBuilder.Put(Spec(Old, count: 2));
         envelope.PutComponent.Writes[0].Returns = true;
         envelope.PutComponent.Writes[0].DataOfVersion = withData ? 1 : 0;
         Commit(envelope);
@@ -241,10 +241,10 @@ public sealed class DataRollbackTests
     /// <summary>Commits the decisions of a failover to a standby with this time and data.</summary>
     private void FailOver(long standbyMs, ImmutableList<string> standby)
     {
-        Commit(MakeRunning.Decide(MakeRunning.Decision(_records, "stop", "db", 0)));
-        Put(new JobChange(FailoverJob.Of(Db, machineOff: true), []));
+        Commit(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "stop", "db", 0)));
+        Put(new JobChange(FailoverJob.Create(Db, machineOff: true), []));
         var (job, node) = (State.Jobs.Values.Last(), State.Nodes.Find(First.Standby!.Value)!);
-        var move = StepInput(job).Wish(First, JobDecision.Move, "a test") with
+        var move = StepInput(job).Decide(First, JobDecision.Move, "a test") with
         {
             Node = node.Id,
             NodeChanged = node.Changed,
@@ -258,7 +258,7 @@ public sealed class DataRollbackTests
         && State.Jobs.Values.All(job => !job.IsOpen)
         && State.Running.Assignments.Count == Component.Spec.Count
         && State.Running.Assignments.All.All(item => item.Standby is not null && item.SpecVersion == Component.Version
-            && State.Running.IsWell(item) && NowMs - State.Running.StatusOf(item)!.SinceMs > 3_000);
+            && State.Running.IsHealthyAndCurrent(item) && NowMs - State.Running.StatusOf(item)!.SinceMs > 3_000);
 
     private void Settle() => Until(IsSettled);
 
@@ -286,15 +286,15 @@ public sealed class DataRollbackTests
             }
         }
 
-        DataReturns.Due(State, Input().StandbyOf, NowMs).ToList().ForEach(job => Put(new JobChange(job, [])));
+        DataRollbackScheduler.Due(State, Input().StandbyOf, NowMs).ToList().ForEach(job => Put(new JobChange(job, [])));
         var plan = Planner.Plan(Input());
-        Assert.Empty(PlanCheck.Problems(Input(), plan));
-        if (!plan.IsSilent)
+        Assert.Empty(PlanValidator.Validate(Input(), plan));
+        if (!plan.IsEmpty)
         {
             Commit(Make.Envelope(envelope => envelope.Decide = new Decide
             {
-                Decisions = { plan.Decisions.Select(Messages.Of) },
-                Steps = { plan.Steps.Select(Messages.Of) },
+                Decisions = { plan.Decisions.Select(DecisionMessages.ToProto) },
+                Steps = { plan.Steps.Select(DecisionMessages.ToProto) },
             }));
         }
     }
@@ -312,24 +312,24 @@ public sealed class DataRollbackTests
             status = _crashing.Contains(program) ? "crash_loop" : "healthy";
         }
 
-        Commit(MakeRunning.Status(assignment.Node.Value, assignment, status, homeMade: true));
+        Commit(ComponentCommandBuilder.Status(assignment.Node.Value, assignment, status, homeMade: true));
         if (!_copiesFail && assignment.Standby is not null
             && StandbySchedule.VersionToKeep(State, assignment, _kept.GetValueOrDefault(instance).Copy) is { } version)
         {
-            _kept[instance] = (new KeptCopy(version, NowMs), _data[instance]);
+            _kept[instance] = (new PreUpdateSnapshot(version, NowMs), _data[instance]);
         }
     }
 
     private PlanInput Input()
     {
         var now = TimeSpan.FromSeconds(1_000 + _steps);
-        var view = ClusterView.Begin(TimeSpan.Zero);
-        foreach (var node in State.Nodes.Living)
+        var view = ClusterView.Create(TimeSpan.Zero);
+        foreach (var node in State.Nodes.Active)
         {
             var standbys = State.Running.Assignments.All.Where(item => item.Standby == node.Id).ToImmutableDictionary(
                 item => item.Instance,
-                item => new StandbyCopy(NowMs, 0, "") { Lineage = item.History.Lineage, Term = item.History.StandbyTerm, Kept = _kept.GetValueOrDefault(item.Instance).Copy });
-            var homes = State.Running.LeftHomes.Values.Where(home => home.Node == node.Id).Select(home => home.Instance).ToList();
+                item => new StandbyCopy(NowMs, 0, "") { Lineage = item.History.Lineage, Term = item.History.StandbyTerm, PreUpdate = _kept.GetValueOrDefault(item.Instance).Copy });
+            var homes = State.Running.OrphanedHomes.Values.Where(home => home.Node == node.Id).Select(home => home.Instance).ToList();
             var report = new NodeReport
             {
                 Node = node.Id,
@@ -344,24 +344,24 @@ public sealed class DataRollbackTests
             view = view.Observe(report, now);
         }
 
-        return new PlanInput { State = State, View = view, Leases = LeaseBook.Begin(TimeSpan.Zero), Now = now, FreshAsOf = now, TimeMs = NowMs };
+        return new PlanInput { State = State, View = view, Leases = LeaseTable.Create(TimeSpan.Zero), Now = now, FreshAsOf = now, TimeMs = NowMs };
     }
 
     private StepInput StepInput(Job job) => new()
     {
         State = State,
         NowMs = NowMs,
-        Hears = _ => true,
-        HasTold = _ => true,
+        IsResponsive = _ => true,
+        HasReported = _ => true,
         HasStopped = Input().IsStopped,
         StandbyOf = Input().StandbyOf,
-        DestinationOf = (assignment, node) => Destinations.Of(Input(), assignment, node),
+        DestinationOf = (assignment, node) => Destinations.Choose(Input(), assignment, node),
         ResultOf = work =>
         {
             var instance = MoveJob.InstanceOf(job);
             if (work.Action == JobWork.Fetch)
             {
-                Assert.Equal(_kept[instance].Copy.MomentMs, RestoreJob.MomentOf(job));
+                Assert.Equal(_kept[instance].Copy.SnapshotTimeMs, RestoreJob.SnapshotTimeOf(job));
             }
             else if (work.Action == JobWork.Put)
             {
@@ -372,11 +372,11 @@ public sealed class DataRollbackTests
         },
     };
 
-    private void Put(JobChange change) => Commit(Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(change)));
+    private void Put(JobChange change) => Commit(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(change)));
 
     private void Commit(CommandEnvelope envelope)
     {
-        envelope.Version = CommandVersions.Of(envelope);
+        envelope.Version = CommandVersions.RequiredBy(envelope);
         envelope.TimeMs = NowMs;
         var reply = _records.Apply(envelope);
         Assert.True(reply.Code == ReplyCodes.Ok && reply.Refused.Count == 0, $"{reply}");

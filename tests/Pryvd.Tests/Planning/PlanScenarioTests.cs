@@ -10,7 +10,7 @@ public sealed class PlanScenarioTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_scenario_goes_as_it_is_written(string name)
+    public void A_scenario_produces_its_expected_output(string name)
     {
         var script = new PlanScript();
         ScenarioFile.Verify(Path.Combine(Folder(), name), lines => Output(script, lines));
@@ -19,8 +19,8 @@ public sealed class PlanScenarioTests
     /// <summary>Runs a block of commands and returns their output, collapsing all "ok" lines.</summary>
     private static List<string> Output(PlanScript script, IReadOnlyList<string> lines)
     {
-        var told = lines.SelectMany(script.Run).Where(l => l != "ok").ToList();
-        return told.Count == 0 ? ["ok"] : told;
+        var output = lines.SelectMany(script.Run).Where(l => l != "ok").ToList();
+        return output.Count == 0 ? ["ok"] : output;
     }
 
     private static string Folder([CallerFilePath] string source = "") => Path.Combine(Path.GetDirectoryName(source)!, "Scenarios");

@@ -14,34 +14,34 @@ internal sealed class PlanScript
 
     public IEnumerable<string> Run(string line)
     {
-        var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        var options = words.Skip(2).Select(word => word.Split('=', 2)).DistinctBy(pair => pair[0], StringComparer.Ordinal).ToDictionary(pair => pair[0], pair => pair.Length > 1 ? pair[1] : "", StringComparer.Ordinal);
-        switch (words[0])
+        var tokens = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var options = tokens.Skip(2).Select(word => word.Split('=', 2)).DistinctBy(pair => pair[0], StringComparer.Ordinal).ToDictionary(pair => pair[0], pair => pair.Length > 1 ? pair[1] : "", StringComparer.Ordinal);
+        switch (tokens[0])
         {
-            case "node": return Node(words[1], options);
-            case "component": return Component(words[1], options);
-            case "set": return Did(() => _world.Set(words[1], Number(words[2])));
-            case "state": return Did(() => _world.SetState(words[1], Enum.Parse<NodeState>(words[2], ignoreCase: true)));
-            case "cordon": return Did(() => _world.Cordon(words[1], true));
-            case "restore": return Did(() => _world.Cordon(words[1], false));
-            case "pause": return Did(() => _world.SetUpdate(words[1], update => update with { IsPaused = true }));
-            case "resume": return Did(() => _world.SetUpdate(words[1], update => update with { IsPaused = false }));
-            case "restart": return Did(() => _world.RestartInTurn(words[1]));
-            case "promote": return Did(() => _world.SetUpdate(words[1], update => update with { Stage = UpdateStage.Promoted }));
-            case "home": return Did(() => _world.AddHome(words[1], Id(words[2])));
-            case "users": return Did(() => _world.SetUsers(Id(words[1]), Number(words[2])));
-            case "silent": return Did(() => _world.Reporting.Remove(words[1]));
-            case "status": return Did(() => _world.SetStatus(Id(words[1]), Enum.Parse<InstanceState>(words[2], ignoreCase: true), string.Join(' ', words.Skip(3))));
-            case "position": return Did(() => _world.Positions[Id(words[1])] = Number(words[2]));
-            case "obey": return Did(_world.Obey);
-            case "pass": return Did(() => _world.Pass(TimeSpan.FromMilliseconds(Number(words[1]))));
-            case "new-leader": return Did(_world.Elect);
+            case "node": return Node(tokens[1], options);
+            case "component": return Component(tokens[1], options);
+            case "set": return Execute(() => _world.Set(tokens[1], Number(tokens[2])));
+            case "state": return Execute(() => _world.SetState(tokens[1], Enum.Parse<NodeState>(tokens[2], ignoreCase: true)));
+            case "cordon": return Execute(() => _world.Cordon(tokens[1], true));
+            case "restore": return Execute(() => _world.Cordon(tokens[1], false));
+            case "pause": return Execute(() => _world.SetUpdate(tokens[1], update => update with { IsPaused = true }));
+            case "resume": return Execute(() => _world.SetUpdate(tokens[1], update => update with { IsPaused = false }));
+            case "restart": return Execute(() => _world.RequestRollingRestart(tokens[1]));
+            case "promote": return Execute(() => _world.SetUpdate(tokens[1], update => update with { Stage = UpdateStage.Promoted }));
+            case "home": return Execute(() => _world.AddHome(tokens[1], Id(tokens[2])));
+            case "users": return Execute(() => _world.SetUsers(Id(tokens[1]), Number(tokens[2])));
+            case "silent": return Execute(() => _world.Reporting.Remove(tokens[1]));
+            case "status": return Execute(() => _world.SetStatus(Id(tokens[1]), Enum.Parse<InstanceState>(tokens[2], ignoreCase: true), string.Join(' ', tokens.Skip(3))));
+            case "position": return Execute(() => _world.Positions[Id(tokens[1])] = Number(tokens[2]));
+            case "obey": return Execute(_world.ConvergeInstances);
+            case "pass": return Execute(() => _world.Advance(TimeSpan.FromMilliseconds(Number(tokens[1]))));
+            case "new-leader": return Execute(_world.Elect);
             case "plan": return Show(Planner.Plan(_world.Input));
             case "carry-out": return CarryOut();
             case "settle": return [$"silent after {_world.Settle()}", .. Where()];
             case "where": return Where();
-            case "notices": return TakeoverNotices.Of(_world.State, _world.Input.TimeMs).Select(notice => notice.Text);
-            case "explain": return Explain(Id(words[1]));
+            case "notices": return TakeoverNotices.Collect(_world.State, _world.Input.TimeMs).Select(notice => notice.Text);
+            case "explain": return Explain(Id(tokens[1]));
             default: throw new InvalidOperationException($"no such command: {line}");
         }
     }
@@ -50,13 +50,13 @@ internal sealed class PlanScript
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
-    private static string[] Did(Action action)
+    private static string[] Execute(Action action)
     {
         action();
         return ["ok"];
     }
 
-    private string[] Node(string name, Dictionary<string, string> options) => Did(() => _world.AddNode(
+    private string[] Node(string name, Dictionary<string, string> options) => Execute(() => _world.AddNode(
         name, new NodeCapacity(Number(options.GetValueOrDefault("cpu", "4000")), Number(options.GetValueOrDefault("memory", "8000"))),
         options.GetValueOrDefault("dc", "dc1"), Enum.Parse<NodeState>(options.GetValueOrDefault("state", "ready"), ignoreCase: true),
         tags: TagsOf(options, "tag"), reported: TagsOf(options, "says"), score: Number(options.GetValueOrDefault("score", "100")),
@@ -67,8 +67,8 @@ internal sealed class PlanScript
         ? TagSet.From(text.Split(',').Select(tag => tag.Split(':')).Select(pair => new KeyValuePair<string, string>(pair[0], pair[1])))
         : TagSet.Empty;
 
-    private string[] Component(string name, Dictionary<string, string> options) => Did(() => _world.PutComponent(
-        TestSpec.Of(
+    private string[] Component(string name, Dictionary<string, string> options) => Execute(() => _world.PutComponent(
+        TestSpec.Create(
             name, Number(options.GetValueOrDefault("count", options.ContainsKey("each") ? "0" : "1")), options.ContainsKey("anywhere") ? HomePolicy.Anywhere : HomePolicy.Wait, !options.ContainsKey("shared"),
             new Resources(Number(options.GetValueOrDefault("cpu", "0")), Number(options.GetValueOrDefault("memory", "0")))) with
         {
@@ -76,11 +76,11 @@ internal sealed class PlanScript
             Replicas = Number(options.GetValueOrDefault("replicas", "1")),
             Hooks = HooksOf(options),
             Priority = Number(options.GetValueOrDefault("priority", "50")),
-            Ports = options.TryGetValue("ports", out var ports) ? [.. ports.Split(',').Select(PortOf)] : [],
+            Ports = options.TryGetValue("ports", out var ports) ? [.. ports.Split(',').Select(ParsePort)] : [],
             Schedule = options.ContainsKey("schedule") ? new ScheduleSpec("0 3 * * *", ScheduleSpec.Utc) : null,
-            Constraints = options.TryGetValue("on", out var demands) ? [.. demands.Split(',').Select(DemandOf)] : [],
+            Constraints = options.TryGetValue("on", out var constraints) ? [.. constraints.Split(',').Select(ParseConstraint)] : [],
             Checks = ChecksOf(options),
-            Update = options.TryGetValue("update", out var update) ? UpdateOf(update) : null,
+            Update = options.TryGetValue("update", out var update) ? ParseUpdatePolicy(update) : null,
             Spread = options.TryGetValue("spread", out var spread) ? spread.Split(',', StringSplitOptions.RemoveEmptyEntries) : ["datacenter"],
         },
             options.ContainsKey("stopped"), options.ContainsKey("deleting")));
@@ -111,17 +111,17 @@ internal sealed class PlanScript
         }
 
     /// <summary>Parses a policy such as "canary:1,healthy:5000,verify".</summary>
-    private static UpdatePolicy UpdateOf(string text)
+    private static UpdatePolicy ParseUpdatePolicy(string text)
     {
-        var words = text.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(word => word.Split(':')).ToDictionary(pair => pair[0], pair => pair.Length > 1 ? Number(pair[1]) : 1, StringComparer.Ordinal);
+        var tokens = text.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(word => word.Split(':')).ToDictionary(pair => pair[0], pair => pair.Length > 1 ? Number(pair[1]) : 1, StringComparer.Ordinal);
         return new UpdatePolicy(
-            words.GetValueOrDefault("parallel", 1), words.GetValueOrDefault("canary"), words.GetValueOrDefault("healthy"), words.GetValueOrDefault("deadline", 60_000), !words.ContainsKey("halt"),
-            words.ContainsKey("verify") ? new CheckSpec("verify", CheckKind.Command, "", "", ["test"], 1_000, 1_000, 1, 1, 0) : null);
+            tokens.GetValueOrDefault("parallel", 1), tokens.GetValueOrDefault("canary"), tokens.GetValueOrDefault("healthy"), tokens.GetValueOrDefault("deadline", 60_000), !tokens.ContainsKey("halt"),
+            tokens.ContainsKey("verify") ? new CheckSpec("verify", CheckKind.Command, "", "", ["test"], 1_000, 1_000, 1, 1, 0) : null);
     }
 
-    private static PortSpec PortOf(string text) => text.Split(':') is [var name, var number] ? new PortSpec(name, Number(number)) : new PortSpec(text, null);
+    private static PortSpec ParsePort(string text) => text.Split(':') is [var name, var number] ? new PortSpec(name, Number(number)) : new PortSpec(text, null);
 
-    private static TagConstraint DemandOf(string text)
+    private static TagConstraint ParseConstraint(string text)
     {
         var pair = text.TrimStart('!').Split(':');
         return new TagConstraint(pair[0], pair.Length > 1 ? pair[1].Split('|') : [], text.StartsWith('!'));
@@ -131,29 +131,29 @@ internal sealed class PlanScript
     {
         var plan = Planner.Plan(_world.Input);
         var shown = Show(plan).ToList();
-        _world.CarryOut(plan);
+        _world.Apply(plan);
         return shown;
     }
 
     private IEnumerable<string> Show(Plan plan) =>
     [
-        .. PlanCheck.Problems(_world.Input, plan).Select(problem => $"NONSENSE {problem}"),
+        .. PlanValidator.Validate(_world.Input, plan).Select(violation => $"NONSENSE {violation}"),
         .. plan.Decisions.Select(decision => $"{decision.Bucket}: {decision.Action} {decision.Instance} on {_world.Input.NameOf(decision.Node)}{Ports(decision.Ports)}, because {decision.Reason}"),
-        .. plan.Steps.Select(step => $"{step.Action} {step.Component}{(step.Back > 0 ? $" to version {step.Back}" : "")}, because {step.Reason}"),
+        .. plan.Steps.Select(step => $"{step.Action} {step.Component}{(step.RollbackVersion > 0 ? $" to version {step.RollbackVersion}" : "")}, because {step.Reason}"),
         .. plan.Waits.Select(wait => $"{wait.Bucket}: {wait.Instance} waits: {wait.Reason}"),
-        .. plan is { IsSilent: true, Waits.Count: 0 } ? ["silent"] : Array.Empty<string>(),
+        .. plan is { IsEmpty: true, Waits.Count: 0 } ? ["silent"] : Array.Empty<string>(),
     ];
 
     private static string Ports(IReadOnlyDictionary<string, int> ports) => string.Concat(ports.Select(port => $" {port.Key}={port.Value}"));
 
-    private IEnumerable<string> Where() => _world.State.Running.Assignments.All.Select(held =>
-        $"{held.Instance} on {_world.Input.NameOf(held.Node)} version {held.SpecVersion} {(held.Wanted ? "wanted" : "stopped")}{(held.Role == InstanceRole.Alone ? "" : $" {held.Role.Word()}")}{Ports(held.Ports)}");
+    private IEnumerable<string> Where() => _world.State.Running.Assignments.All.Select(assignment =>
+        $"{assignment.Instance} on {_world.Input.NameOf(assignment.Node)} version {assignment.SpecVersion} {(assignment.Wanted ? "wanted" : "stopped")}{(assignment.Role == InstanceRole.Alone ? "" : $" {assignment.Role.Word()}")}{Ports(assignment.Ports)}");
 
     private IEnumerable<string> Explain(InstanceId instance)
     {
-        var told = Explaining.Of(_world.Input, instance);
-        return told is null
+        var explanation = PlanExplainer.Explain(_world.Input, instance);
+        return explanation is null
             ? ["no such instance"]
-            : [.. told.Nodes.Select(node => $"{node.Node.Name}{(node.Taken ? " taken" : "")}{(node.Possible ? "" : " not possible")} {node.Score}: {string.Join("; ", node.Reasons)}"), .. told.Next.Select(next => $"next: {next}"), .. told.NeedsPerson ? ["a person is needed"] : Array.Empty<string>()];
+            : [.. explanation.Nodes.Select(node => $"{node.Node.Name}{(node.Taken ? " taken" : "")}{(node.Possible ? "" : " not possible")} {node.Score}: {string.Join("; ", node.Reasons)}"), .. explanation.Next.Select(next => $"next: {next}"), .. explanation.NeedsOperator ? ["a person is needed"] : Array.Empty<string>()];
     }
 }

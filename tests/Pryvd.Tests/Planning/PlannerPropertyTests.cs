@@ -10,36 +10,36 @@ namespace Pryvd.Tests.Planning;
 /// <summary>Properties of every plan, checked on random clusters with random events (R3, R4, H2).</summary>
 public sealed class PlannerPropertyTests
 {
-    private const int Happenings = 12;
+    private const int EventCount = 12;
 
     private static readonly Config Thorough = Config.QuickThrowOnFailure.WithMaxTest(400);
 
     [Fact]
-    public void A_cluster_to_which_things_happen_gets_only_sound_plans_and_comes_to_rest() => ForAllWorlds((random, world) =>
+    public void Random_events_produce_only_valid_plans_and_the_cluster_converges() => ForAllWorlds((random, world) =>
     {
-        for (var i = 0; i < Happenings; i++)
+        for (var i = 0; i < EventCount; i++)
         {
-            random.Befall();
+            random.ApplyRandomEvent();
             var before = world.Input;
             var plan = Planner.Plan(before);
-            Assert.Empty(PlanCheck.Problems(before, plan));
-            world.CarryOut(plan);
-            HoldsWhatItMust(before, world.Input);
+            Assert.Empty(PlanValidator.Validate(before, plan));
+            world.Apply(plan);
+            AssertInvariants(before, world.Input);
         }
 
         world.Settle();
-        Assert.True(Planner.Plan(world.Input).IsSilent);
-        NeverMoreThanCount(world.Input);
+        Assert.True(Planner.Plan(world.Input).IsEmpty);
+        AssertCountNotExceeded(world.Input);
     });
 
     [Fact]
     public void The_same_input_gives_the_same_plan() => ForAllWorlds((random, world) =>
     {
-        for (var i = 0; i < Happenings; i++)
+        for (var i = 0; i < EventCount; i++)
         {
-            random.Befall();
+            random.ApplyRandomEvent();
             Assert.Equal(Text(Planner.Plan(world.Input)), Text(Planner.Plan(world.Input)));
-            world.CarryOut(Planner.Plan(world.Input));
+            world.Apply(Planner.Plan(world.Input));
         }
     });
 
@@ -54,7 +54,7 @@ public sealed class PlannerPropertyTests
             world.Reporting[name] = world.Reporting[name] with { Score = 1 };
         }
 
-        world.Pass(TimeSpan.FromSeconds(1));
+        world.Advance(TimeSpan.FromSeconds(1));
         Assert.DoesNotContain(Planner.Plan(world.Input).Decisions, decision => world.State.Running.Assignments.Find(decision.Instance) is not null && waits == 0);
     });
 
@@ -62,23 +62,23 @@ public sealed class PlannerPropertyTests
     /// R5: changing the count, or settings that the process is not started with, restarts none of the remaining instances.
     /// </summary>
     [Fact]
-    public void A_change_of_what_no_run_is_started_with_touches_no_run() => ForAllWorlds((random, world) =>
+    public void A_change_of_hot_reloadable_settings_restarts_nothing() => ForAllWorlds((random, world) =>
     {
         world.Settle();
         foreach (var component in world.State.Running.Components.Values.Where(item => item is { Stopped: false, Deleting: false }).ToList())
         {
-            var spec = random.WithoutItsRun(component.Spec);
-            var staying = world.State.Running.Assignments.Of(component.Name)
-                .Where(held => spec.Has(held.Instance) && held.RunVersion == component.RunVersion && world.State.Nodes.Find(held.Node)!.State == NodeState.Ready)
+            var spec = random.WithHotReloadableChanges(component.Spec);
+            var staying = world.State.Running.Assignments.ForComponent(component.Name)
+                .Where(assignment => spec.Has(assignment.Instance) && assignment.RunVersion == component.RunVersion && world.State.Nodes.Find(assignment.Node)!.State == NodeState.Ready)
                 .ToList();
             world.PutComponent(spec);
             foreach (var plan in world.Plans())
             {
-                Assert.All(plan.Decisions.Where(decision => staying.Exists(held => held.Instance == decision.Instance)), decision => Assert.True(decision.Action is DecisionAction.Update or DecisionAction.InSync, $"{decision}"));
+                Assert.All(plan.Decisions.Where(decision => staying.Exists(assignment => assignment.Instance == decision.Instance)), decision => Assert.True(decision.Action is DecisionAction.Update or DecisionAction.InSync, $"{decision}"));
             }
 
-            Assert.Equal(staying.Select(RunOf), staying.Select(held => RunOf(world.State.Running.Assignments.Find(held.Instance)!)));
-            Assert.All(staying, held => Assert.Same(spec, world.State.Running.Assignments.Find(held.Instance)!.Spec));
+            Assert.Equal(staying.Select(RunOf), staying.Select(assignment => RunOf(world.State.Running.Assignments.Find(assignment.Instance)!)));
+            Assert.All(staying, assignment => Assert.Same(spec, world.State.Running.Assignments.Find(assignment.Instance)!.Spec));
         }
     });
 
@@ -91,18 +91,18 @@ public sealed class PlannerPropertyTests
             world.AddNode($"n{i}", new NodeCapacity(1_000 + i, 1_000), $"dc{i % datacenters}");
         }
 
-        world.PutComponent(TestSpec.Of("core", count));
+        world.PutComponent(TestSpec.Create("core", count));
         world.Settle();
-        var held = world.State.Running.Assignments.All.GroupBy(item => item.Node).Select(group => group.Count()).ToList();
-        Assert.Equal(Math.Min(count, nodes), held.Count);
-        Assert.InRange(held.Max() - (count < nodes ? 1 : held.Min()), 0, 1);
+        var perNode = world.State.Running.Assignments.All.GroupBy(item => item.Node).Select(group => group.Count()).ToList();
+        Assert.Equal(Math.Min(count, nodes), perNode.Count);
+        Assert.InRange(perNode.Max() - (count < nodes ? 1 : perNode.Min()), 0, 1);
         var inDatacenters = world.State.Running.Assignments.All.Select(item => world.State.Nodes.Find(item.Node)!.Datacenter).Distinct().Count();
         Assert.Equal(Math.Min(count, Math.Min(nodes, datacenters)), inDatacenters);
     }).Check(Thorough);
 
     /// <summary>Compares the optimized search with one that examines every node.</summary>
     [Fact]
-    public void Each_place_is_the_best_that_a_look_at_every_node_finds() => Prop.ForAll(Gen.Choose(0, int.MaxValue - 1).ToArbitrary(), seed =>
+    public void Each_placement_matches_a_brute_force_search() => Prop.ForAll(Gen.Choose(0, int.MaxValue - 1).ToArbitrary(), seed =>
     {
         var random = new Random(seed);
         var world = new PlanWorld();
@@ -112,48 +112,48 @@ public sealed class PlannerPropertyTests
             world.AddNode($"n{i:D2}", new NodeCapacity(random.Next(1, 9) * 1_000, 8_000), $"dc{random.Next(3)}", tags: tags, score: random.Next(1, 101));
         }
 
-        world.PutComponent(TestSpec.Of("a", random.Next(10), resources: new Resources(random.Next(400), 0)));
+        world.PutComponent(TestSpec.Create("a", random.Next(10), resources: new Resources(random.Next(400), 0)));
         world.Settle();
-        world.PutComponent(TestSpec.Of("b", 1 + random.Next(20), resources: new Resources(random.Next(800), 0)) with
+        world.PutComponent(TestSpec.Create("b", 1 + random.Next(20), resources: new Resources(random.Next(800), 0)) with
         {
             Spread = random.Next(3) switch { 0 => ["datacenter", "rack"], 1 => ["rack"], _ => [] },
             Constraints = random.Next(2) == 0 ? [new TagConstraint("disk", ["ssd"], Not: false)] : [],
         });
         foreach (var decision in Planner.Plan(world.Input).Decisions)
         {
-            Assert.Equal(DumbPlace.Of(world.Input, decision.Instance), decision.Node);
-            world.CarryOut(new Plan([decision], [], ByTime: false));
+            Assert.Equal(BruteForcePlacement.BestNode(world.Input, decision.Instance), decision.Node);
+            world.Apply(new Plan([decision], [], ByTime: false));
         }
 
-        Assert.DoesNotContain(Planner.Plan(world.Input).Waits, wait => DumbPlace.Of(world.Input, wait.Instance) is not null);
+        Assert.DoesNotContain(Planner.Plan(world.Input).Waits, wait => BruteForcePlacement.BestNode(world.Input, wait.Instance) is not null);
     }).Check(Thorough);
 
     /// <summary>
     /// Asserts that the planner never moves a home with data, never runs an exclusive instance twice, and never exceeds a node's
     /// capacity.
     /// </summary>
-    private static void HoldsWhatItMust(PlanInput before, PlanInput after)
+    private static void AssertInvariants(PlanInput before, PlanInput after)
     {
-        foreach (var held in before.Running.Assignments.All)
+        foreach (var assignment in before.Running.Assignments.All)
         {
-            var now = after.Running.Assignments.Find(held.Instance);
-            var isMoved = now is not null && now.Node != held.Node;
-            Assert.False(isMoved && held is { Spec.KeepsData: true, HomeMade: true }, $"{held.Instance} left its home");
-            Assert.False(isMoved && held.IsLeased && !before.LeaseHasEnded(held), $"{held.Instance} was given away under its lease");
+            var now = after.Running.Assignments.Find(assignment.Instance);
+            var isMoved = now is not null && now.Node != assignment.Node;
+            Assert.False(isMoved && assignment is { Spec.KeepsData: true, HomeMade: true }, $"{assignment.Instance} left its home");
+            Assert.False(isMoved && assignment.IsLeased && !before.LeaseHasExpired(assignment), $"{assignment.Instance} was given away under its lease");
         }
 
-        foreach (var copies in after.Running.Assignments.All.GroupBy(held => held.Instance.First))
+        foreach (var copies in after.Running.Assignments.All.GroupBy(assignment => assignment.Instance.First))
         {
-            Assert.True(copies.DistinctBy(held => held.Node).Count() == copies.Count(), $"copies of {copies.Key} are on one node");
-            HoldsForRoles(before, after, copies.Key);
+            Assert.True(copies.DistinctBy(assignment => assignment.Node).Count() == copies.Count(), $"copies of {copies.Key} are on one node");
+            AssertRoleInvariants(before, after, copies.Key);
         }
 
-        foreach (var node in after.State.Nodes.Living)
+        foreach (var node in after.State.Nodes.Active)
         {
-            var held = after.Running.Assignments.On(node.Id).ToList();
-            var grew = held.Sum(item => item.Spec.Resources.CpuMillis) > before.Running.Assignments.On(node.Id).Sum(item => item.Spec.Resources.CpuMillis);
-            Assert.True(!grew || held.Sum(item => item.Spec.Resources.CpuMillis) <= after.View.Find(node.Id)!.Capacity.CpuMillis, $"{node.Name} has too much");
-            Assert.True(held.SelectMany(item => item.Ports.Values).GroupBy(port => port).All(port => port.Count() == 1), $"{node.Name} gives a port twice");
+            var onNode = after.Running.Assignments.On(node.Id).ToList();
+            var grew = onNode.Sum(item => item.Spec.Resources.CpuMillis) > before.Running.Assignments.On(node.Id).Sum(item => item.Spec.Resources.CpuMillis);
+            Assert.True(!grew || onNode.Sum(item => item.Spec.Resources.CpuMillis) <= after.View.Find(node.Id)!.Capacity.CpuMillis, $"{node.Name} has too much");
+            Assert.True(onNode.SelectMany(item => item.Ports.Values).GroupBy(port => port).All(port => port.Count() == 1), $"{node.Name} gives a port twice");
         }
     }
 
@@ -161,35 +161,35 @@ public sealed class PlannerPropertyTests
     /// H3, H4: there is at most one primary. A new primary takes over only after the old one's lease has expired, has a higher
     /// generation, and is not behind any replica that could have been ahead.
     /// </summary>
-    private static void HoldsForRoles(PlanInput before, PlanInput after, InstanceId instance)
+    private static void AssertRoleInvariants(PlanInput before, PlanInput after, InstanceId instance)
     {
         var (then, now) = (before.Running.Assignments.PrimaryOf(instance), after.Running.Assignments.PrimaryOf(instance));
-        Assert.True(after.Running.Assignments.CopiesOf(instance).Count(held => held.Role == InstanceRole.Primary) <= 1, $"{instance} has two primaries");
+        Assert.True(after.Running.Assignments.CopiesOf(instance).Count(assignment => assignment.Role == InstanceRole.Primary) <= 1, $"{instance} has two primaries");
         if (then is null || now is null || then.Instance == now.Instance)
         {
             return;
         }
 
-        Assert.True(before.LeaseHasEnded(then), $"{now.Instance} took over while the lease of {then.Instance} was good");
+        Assert.True(before.LeaseHasExpired(then), $"{now.Instance} took over while the lease of {then.Instance} was good");
         Assert.True(now.Generation > then.Generation, $"the generation of {now.Instance} did not grow");
-        var (heir, followers) = (before.Running.Assignments.Find(now.Instance)!, before.Running.Assignments.CopiesOf(instance).Where(held => held.Role == InstanceRole.Follower).ToList());
-        Assert.True(!heir.Spec.Hooks.ContainsKey(HookNames.Position) || followers.TrueForAll(held => !held.InSync || Succession.IsThere(before.State, held)), $"{now.Instance} took over while another copy may have known more");
-        var further = followers.Where(held => Succession.IsThere(before.State, held) && (held.InSync || !heir.InSync)).MaxBy(held => before.PositionOf(held)?.Value ?? 0);
-        Assert.Equal(before.PositionOf(further!)?.Value ?? 0, before.PositionOf(heir)?.Value ?? 0);
+        var (successor, followers) = (before.Running.Assignments.Find(now.Instance)!, before.Running.Assignments.CopiesOf(instance).Where(assignment => assignment.Role == InstanceRole.Follower).ToList());
+        Assert.True(!successor.Spec.Hooks.ContainsKey(HookNames.Position) || followers.TrueForAll(assignment => !assignment.InSync || Succession.IsAvailable(before.State, assignment)), $"{now.Instance} took over while another copy may have known more");
+        var mostAdvanced = followers.Where(assignment => Succession.IsAvailable(before.State, assignment) && (assignment.InSync || !successor.InSync)).MaxBy(assignment => before.PositionOf(assignment)?.Value ?? 0);
+        Assert.Equal(before.PositionOf(mostAdvanced!)?.Value ?? 0, before.PositionOf(successor)?.Value ?? 0);
     }
 
-    private static void NeverMoreThanCount(PlanInput input)
+    private static void AssertCountNotExceeded(PlanInput input)
     {
         foreach (var component in input.Running.Components.Values)
         {
-            var wanted = input.Running.Assignments.All.Count(held => held.Instance.Component == component.Name && held.Wanted);
-            Assert.InRange(wanted, 0, (component is { Deleting: false, Stopped: false } ? component.Spec.Copies : 0) + SilentOnes(input, component));
+            var wanted = input.Running.Assignments.All.Count(assignment => assignment.Instance.Component == component.Name && assignment.Wanted);
+            Assert.InRange(wanted, 0, (component is { Deleting: false, Stopped: false } ? component.Spec.Copies : 0) + CountOnDeadNodes(input, component));
         }
     }
 
     /// <summary>Counts the instances on dead nodes, which cannot be told to stop.</summary>
-    private static int SilentOnes(PlanInput input, Component component) =>
-        input.Running.Assignments.All.Count(held => held.Instance.Component == component.Name && input.State.Nodes.Find(held.Node)?.State == NodeState.Dead);
+    private static int CountOnDeadNodes(PlanInput input, Component component) =>
+        input.Running.Assignments.All.Count(assignment => assignment.Instance.Component == component.Name && input.State.Nodes.Find(assignment.Node)?.State == NodeState.Dead);
 
     private static void ForAllWorlds(Action<RandomWorld, PlanWorld> check) => Prop.ForAll(Gen.Choose(0, int.MaxValue - 1).ToArbitrary(), seed =>
     {
@@ -197,7 +197,7 @@ public sealed class PlannerPropertyTests
         check(random, random.World);
     }).Check(Thorough);
 
-    private static string RunOf(Assignment held) => $"{held.Instance} {held.Node} {held.Generation} {held.RunVersion} {held.Wanted} {held.Restart} {string.Join(' ', held.Ports)}";
+    private static string RunOf(Assignment assignment) => $"{assignment.Instance} {assignment.Node} {assignment.Generation} {assignment.RunVersion} {assignment.Wanted} {assignment.Restart} {string.Join(' ', assignment.Ports)}";
 
     private static string Text(Plan plan) => string.Join('\n', plan.Decisions.Select(d => $"{d.Action} {d.Instance} {d.Node} {d.Reason} {string.Join(' ', d.Ports)}").Concat(plan.Waits.Select(w => w.ToString())));
 }

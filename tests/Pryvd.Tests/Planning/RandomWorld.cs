@@ -30,7 +30,7 @@ internal sealed class RandomWorld
 
     public PlanWorld World { get; } = new();
 
-    public void Befall()
+    public void ApplyRandomEvent()
     {
         switch (_random.Next(10))
         {
@@ -38,11 +38,11 @@ internal sealed class RandomWorld
             case 1 or 2: Change(NodeState.Ready, NodeState.Dead); break;
             case 3: Change(NodeState.Ready, NodeState.Draining); break;
             case 4: Change(NodeState.Draining, NodeState.Ready); break;
-            case 5: ComeBack(); break;
+            case 5: ReviveNode(); break;
             case 6: PutComponent(); break;
-            case 7: Age(); break;
-            case 8: Write(); break;
-            default: World.Pass(TimeSpan.FromSeconds(_random.Next(8))); break;
+            case 7: FailInstance(); break;
+            case 8: SetRandomPositions(); break;
+            default: World.Advance(TimeSpan.FromSeconds(_random.Next(8))); break;
         }
     }
 
@@ -50,7 +50,7 @@ internal sealed class RandomWorld
     /// Returns the spec with a different count, priority, spread, checks, routes, and restart and stop policies. None of these
     /// affect how a process is started.
     /// </summary>
-    public ComponentSpec WithoutItsRun(ComponentSpec spec) => spec with
+    public ComponentSpec WithHotReloadableChanges(ComponentSpec spec) => spec with
     {
         Count = _random.Next(8),
         Priority = _random.Next(100),
@@ -74,7 +74,7 @@ internal sealed class RandomWorld
 
     private void PutComponent()
     {
-        var spec = TestSpec.Of(
+        var spec = TestSpec.Create(
             "c" + _random.Next(4), _random.Next(6), _random.Next(2) == 0 ? HomePolicy.Wait : HomePolicy.Anywhere, _random.Next(2) == 0,
             new Resources(_random.Next(3) * 500, _random.Next(3) * 500)) with
         {
@@ -94,15 +94,15 @@ internal sealed class RandomWorld
 
     private void Change(NodeState from, NodeState to)
     {
-        if (Pick(World.State.Nodes.Living.Where(node => node.State == from)) is { } node)
+        if (Pick(World.State.Nodes.Active.Where(node => node.State == from)) is { } node)
         {
             World.SetState(node.Name, to);
         }
     }
 
-    private void ComeBack()
+    private void ReviveNode()
     {
-        if (Pick(World.State.Nodes.Living.Where(node => node.State == NodeState.Dead)) is { } node)
+        if (Pick(World.State.Nodes.Active.Where(node => node.State == NodeState.Dead)) is { } node)
         {
             World.SetState(node.Name, NodeState.Ready);
             World.Reporting[node.Name] = (new NodeCapacity(8_000, 8_000), 100, TagSet.Empty);
@@ -110,19 +110,19 @@ internal sealed class RandomWorld
         }
     }
 
-    private void Age()
+    private void FailInstance()
     {
-        if (Pick(World.State.Running.Assignments.All) is { } held)
+        if (Pick(World.State.Running.Assignments.All) is { } assignment)
         {
-            World.SetStatus(held.Instance, _random.Next(2) == 0 ? InstanceState.Unhealthy : InstanceState.CrashLoop);
+            World.SetStatus(assignment.Instance, _random.Next(2) == 0 ? InstanceState.Unhealthy : InstanceState.CrashLoop);
         }
     }
 
-    private void Write()
+    private void SetRandomPositions()
     {
-        foreach (var held in World.State.Running.Assignments.All.Where(held => held.Role != InstanceRole.Alone))
+        foreach (var assignment in World.State.Running.Assignments.All.Where(assignment => assignment.Role != InstanceRole.Alone))
         {
-            World.Positions[held.Instance] = _random.Next(100);
+            World.Positions[assignment.Instance] = _random.Next(100);
         }
     }
 

@@ -16,19 +16,19 @@ public sealed class RunOncePlanTests
         _world.AddNode("n1", new NodeCapacity(8_000, 8_000));
         _world.AddNode("n2", new NodeCapacity(8_000, 8_000));
         _world.PutComponent(Spec());
-        _world.CarryOut(Planner.Plan(_world.Input));
+        _world.Apply(Planner.Plan(_world.Input));
     }
 
     [Theory]
     [InlineData(NodeState.Dead)]
     [InlineData(NodeState.Draining)]
     [InlineData(NodeState.Decommissioned)]
-    public void It_stays_where_it_ran_when_its_node_goes_and_one_that_has_not_ended_runs_elsewhere(NodeState state)
+    public void When_its_node_is_lost_a_completed_instance_stays_and_an_unfinished_one_runs_elsewhere(NodeState state)
     {
-        _world.SetStatus(Job0, InstanceState.Stopped, StatusNote.Done.Sentence());
+        _world.SetStatus(Job0, InstanceState.Stopped, StatusReason.Done.Sentence());
         var before = _world.State;
         _world.SetState(Home, state);
-        _world.Pass(TimeSpan.FromSeconds(60));
+        _world.Advance(TimeSpan.FromSeconds(60));
         Assert.Empty(Planner.Plan(_world.Input).Decisions);
 
         _world.SetStatus(Job0, InstanceState.Healthy);
@@ -37,9 +37,9 @@ public sealed class RunOncePlanTests
     }
 
     [Fact]
-    public void Another_version_runs_anew_and_does_not_wait_for_health()
+    public void A_new_version_runs_again_and_does_not_wait_for_health()
     {
-        _world.SetStatus(Job0, InstanceState.Stopped, StatusNote.Done.Sentence());
+        _world.SetStatus(Job0, InstanceState.Stopped, StatusReason.Done.Sentence());
         _world.PutComponent(Spec() with { Command = ["/bin/false"] });
 
         Assert.Equal(DecisionAction.Update, Assert.Single(Planner.Plan(_world.Input).Decisions).Action);
@@ -47,5 +47,5 @@ public sealed class RunOncePlanTests
 
     private string Home => _world.State.Nodes.Find(_world.State.Running.Assignments.Find(Job0)!.Node)!.Name;
 
-    private static ComponentSpec Spec() => TestSpec.Of("job", 1) with { Home = HomePolicy.Anywhere, Exclusive = false, Checks = [RunOnce.Check] };
+    private static ComponentSpec Spec() => TestSpec.Create("job", 1) with { Home = HomePolicy.Anywhere, Exclusive = false, Checks = [RunOnce.Check] };
 }

@@ -5,7 +5,7 @@ namespace Pryvd.Tests.Planning;
 /// <summary>Creates specs with only the fields that the planner uses.</summary>
 internal static class TestSpec
 {
-    public static ComponentSpec Of(string name, int count, HomePolicy home = HomePolicy.Anywhere, bool exclusive = true, Resources? resources = null) => new()
+    public static ComponentSpec Create(string name, int count, HomePolicy home = HomePolicy.Anywhere, bool exclusive = true, Resources? resources = null) => new()
     {
         Name = name,
         Count = count,

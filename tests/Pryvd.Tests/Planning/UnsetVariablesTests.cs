@@ -18,7 +18,7 @@ public sealed class UnsetVariablesTests
             """);
         world.PutComponent(spec);
 
-        var wait = Assert.Single(UnsetVariables.Of(world.Input, Planner.Plan(world.Input), [spec]));
+        var wait = Assert.Single(UnsetVariables.FindWaits(world.Input, Planner.Plan(world.Input), [spec]));
         Assert.Equal("not set for it on node n1: port, smtp.host; set these variables with 'pryvd var set'", wait.Reason);
     }
 }

@@ -12,28 +12,28 @@ public sealed class AppliedTailTests
     private const int MaxBytes = 400;
 
     [Fact]
-    public void It_gives_exactly_what_follows_or_nothing() => Prop.ForAll(
+    public void A_read_returns_exactly_the_following_entries_or_nothing() => Prop.ForAll(
         Gen.Choose(0, 60).ListOf().ToArbitrary(),
         Gen.Choose(0, 30).ToArbitrary(),
         Gen.Choose(0, 200).ToArbitrary(),
-        (sizes, after, room) =>
+        (sizes, after, budget) =>
         {
             var all = sizes.Select((size, i) => new Entry(new(i + 1), new(1), EntryKind.Command, new byte[size])).ToList();
             var tail = new AppliedTail(LogIndex.Zero, onlyWhileRead: false, MaxEntries, MaxBytes);
             all.ForEach(e => tail.Add([e]));
 
-            var found = tail.TryRead(new(after), room);
+            var found = tail.TryRead(new(after), budget);
 
             if (after >= all.Count)
             {
                 return found is [];
             }
 
-            return found is null ? IsDropped(all, after) : found.SequenceEqual(all.Skip(after).Take(found.Count)) && IsBounded(found, all.Count - after, room);
+            return found is null ? IsDropped(all, after) : found.SequenceEqual(all.Skip(after).Take(found.Count)) && IsBounded(found, all.Count - after, budget);
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(2000));
 
     [Fact]
-    public void After_a_snapshot_it_knows_nothing_and_goes_on_from_there()
+    public void A_snapshot_clears_the_tail_and_it_continues_from_there()
     {
         var tail = new AppliedTail(LogIndex.Zero, onlyWhileRead: false);
         tail.Add([Empty(1), Empty(2)]);
@@ -52,7 +52,7 @@ public sealed class AppliedTailTests
     /// snapshot.
     /// </summary>
     [Fact]
-    public void Who_has_all_that_was_applied_before_waits_for_what_is_being_applied()
+    public void A_reader_that_is_caught_up_waits_for_the_entry_being_applied()
     {
         var tail = new AppliedTail(new(7), onlyWhileRead: false);
         Assert.Empty(tail.TryRead(new(7), 100)!);
@@ -66,7 +66,7 @@ public sealed class AppliedTailTests
     /// Readers that keep up are served from memory. Without readers nothing is kept, and a new reader starts from the log.
     /// </summary>
     [Fact]
-    public void Where_there_is_a_log_entries_are_kept_while_somebody_reads_them()
+    public void On_a_node_with_a_log_entries_are_kept_only_while_there_are_readers()
     {
         var tail = new AppliedTail(LogIndex.Zero, onlyWhileRead: true, MaxEntries, MaxBytes);
         tail.Add([Empty(1), Empty(2)]);
@@ -94,8 +94,8 @@ public sealed class AppliedTailTests
     private static bool IsDropped(List<Entry> all, int after) =>
         all.Count - after > MaxEntries || all.Skip(after).Sum(e => e.Size) > MaxBytes;
 
-    private static bool IsBounded(IReadOnlyList<Entry> found, int left, int room) =>
-        found.Count == 1 || (found.Sum(e => e.Size) <= room && found.Count <= left);
+    private static bool IsBounded(IReadOnlyList<Entry> found, int remaining, int budget) =>
+        found.Count == 1 || (found.Sum(e => e.Size) <= budget && found.Count <= remaining);
 
     private static Entry Empty(long index) => new(new(index), new(1), EntryKind.Noop, default);
 }

@@ -12,10 +12,10 @@ namespace Pryvd.Tests.Sessions;
 public sealed class CommandVersionTests
 {
     [Fact]
-    public async Task What_an_older_node_does_not_know_waits_until_it_is_upgraded_or_gone()
+    public async Task A_new_feature_is_refused_until_the_older_node_is_upgraded_or_removed()
     {
-        await using var land = await Landscape.WithVotersAsync(1);
-        var session = land[0].Session;
+        await using var cluster = await InProcessCluster.WithVotersAsync(1);
+        var session = cluster[0].Session;
         await AppliedAsync(session, Make.Envelope(envelope => envelope.CreateToken = new CreateToken { Id = "t1", Hash = Make.TokenHash, Role = "observer", ExpiresMs = session.Time.NowMs + 60_000 }));
         Assert.Equal("", (await AppliedAsync(session, Make.Admit("t1", Make.Node("old", "id9", "", 9)))).Message);
 
@@ -39,7 +39,7 @@ public sealed class CommandVersionTests
 
     private static async Task<CommandReply> AppliedAsync(ClusterSession session, CommandEnvelope envelope)
     {
-        var result = await session.ProposeAsync(envelope).WaitAsync(Within.Patience);
+        var result = await session.ProposeAsync(envelope).WaitAsync(Within.DefaultTimeout);
         Assert.Equal(ProposalStatus.Applied, result.Status);
         return (CommandReply)result.Result!;
     }

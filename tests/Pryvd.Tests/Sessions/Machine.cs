@@ -52,10 +52,10 @@ internal sealed class Machine : IAsyncDisposable
     {
         Host = new NodeHost(Options(), _clock, _loggers.CreateLogger("pryvd"), () => _agent!.Agent);
         Leader = new LeaderCalls(Host);
-        var artifacts = ArtifactStore.Of(Host);
+        var artifacts = ArtifactStore.Create(Host);
         _agent = new IdleAgent(Host, Leader, artifacts);
         new SessionTasks(Host, Leader, _agent.Agent, () => []).Register();
-        new StateServices(Host, Leader, Pryvd.Agent.Artifacts.ArtifactStore.Of(Host), _log.Log).Register();
+        new StateServices(Host, Leader, Pryvd.Agent.Artifacts.ArtifactStore.Create(Host), _log.Log).Register();
         _peers = await PeerListener.StartAsync(_listen, Host, Leader, artifacts, StreamServer.None, new NodeHealth(Host), _log.Log);
         await Host.StartAsync();
     }
@@ -88,20 +88,20 @@ internal sealed class Machine : IAsyncDisposable
     }
 
     public async Task SetAsync(string key, string json) =>
-        await Leader.CallAsync<WriteReply>("/pryv.v1.Vars/SetVars", Ask.Set("", key, json), Actor, DateTime.UtcNow + Within.Patience, CancellationToken.None);
+        await Leader.CallAsync<WriteReply>("/pryv.v1.Vars/SetVars", TestCalls.Set("", key, json), Actor, DateTime.UtcNow + Within.DefaultTimeout, CancellationToken.None);
 
     public async Task<string> TokenAsync(string role)
     {
         var reply = await Leader.CallAsync<CreateTokenReply>(
-            "/pryv.v1.Tokens/CreateToken", new CreateTokenRequest { Role = role }, Actor, DateTime.UtcNow + Within.Patience, CancellationToken.None);
+            "/pryv.v1.Tokens/CreateToken", new CreateTokenRequest { Role = role }, Actor, DateTime.UtcNow + Within.DefaultTimeout, CancellationToken.None);
         return reply.Token;
     }
 
     public Task CommissionAsync(string node, string group) => Leader.CallAsync<WriteReply>(
-        "/pryv.v1.Nodes/CommissionNode", new CommissionNodeRequest { Name = node, Group = group }, Actor, DateTime.UtcNow + Within.Patience, CancellationToken.None);
+        "/pryv.v1.Nodes/CommissionNode", new CommissionNodeRequest { Name = node, Group = group }, Actor, DateTime.UtcNow + Within.DefaultTimeout, CancellationToken.None);
 
     public Task DecommissionAsync(string node) => Leader.CallAsync<WriteReply>(
-        "/pryv.v1.Nodes/DecommissionNode", new DecommissionNodeRequest { Node = node }, Actor, DateTime.UtcNow + Within.Patience, CancellationToken.None);
+        "/pryv.v1.Nodes/DecommissionNode", new DecommissionNodeRequest { Node = node }, Actor, DateTime.UtcNow + Within.DefaultTimeout, CancellationToken.None);
 
     public async ValueTask DisposeAsync()
     {

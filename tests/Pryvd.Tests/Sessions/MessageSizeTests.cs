@@ -9,19 +9,19 @@ public sealed class MessageSizeTests
     private const string Node = "0123456789abcdef";
 
     [Fact]
-    public void Messages_between_observers_and_members_weigh_no_more_than_the_simulator_reckons()
+    public void Messages_between_observers_and_members_are_no_larger_than_the_simulator_assumes()
     {
-        var standing = new Standing
+        var status = new Standing
         {
             Commit = 100_000_000, Applied = 100_000_000, Term = 10_000, LeaderNode = Node, LeaderAddress = "192.168.100.100:7411", AgeMs = 100_000, Depth = 4,
         };
 
-        Assert.InRange(new PullFrame { Standing = standing }.CalculateSize(), 1, 80);
+        Assert.InRange(new PullFrame { Standing = status }.CalculateSize(), 1, 80);
         Assert.InRange(new PullRequest { ProtocolVersion = 1, ClusterId = Node + Node, Epoch = 100, Index = 100_000_000 }.CalculateSize(), 1, 60);
     }
 
     [Fact]
-    public void A_written_value_of_256_bytes_weighs_no_more_than_the_simulator_reckons()
+    public void An_entry_with_a_256_byte_value_is_no_larger_than_the_simulator_assumes()
     {
         var command = new CommandEnvelope
         {

@@ -13,10 +13,10 @@ namespace Pryvd.Tests.Sessions;
 public sealed class OldObserverTests(OneNode cluster) : IClassFixture<OneNode>
 {
     [Fact]
-    public async Task An_observer_that_comes_back_with_an_older_disk_says_so_once()
+    public async Task An_observer_that_restarts_with_an_older_disk_reports_it_once()
     {
         await using var observer = await TestNode.StartAsync("far");
-        var token = await cluster.Node.Tokens.CreateTokenAsync(new CreateTokenRequest { Role = "observer" }, Ask.InTime);
+        var token = await cluster.Node.Tokens.CreateTokenAsync(new CreateTokenRequest { Role = "observer" }, TestCalls.WithDeadline);
         await observer.Host.ChangeAsync(async () =>
         {
             await JoinFlow.RunAsync(observer.Host, [HostAndPort.Parse(cluster.Node.Host.Address, 0)!], token.Token, "", [], null, CancellationToken.None);
@@ -25,23 +25,23 @@ public sealed class OldObserverTests(OneNode cluster) : IClassFixture<OneNode>
         await StartedAsync(1);
         await StartAgainAsync(observer);
         await StartedAsync(2);
-        Assert.Null(Far!.OldDisk);
+        Assert.Null(ObserverNode!.OldDisk);
 
         StartCount.Write(observer.Host.Folder, 1, 0);
         await StartAgainAsync(observer);
-        await Within.UntilAsync(() => Far!.OldDisk is not null && observer.Host is { Standing: NodeStanding.Running, Session.Parts.Trust.IsVerified: true });
+        await Within.UntilAsync(() => ObserverNode!.OldDisk is not null && observer.Host is { Phase: NodePhase.Running, Session.Context.Trust.IsVerified: true });
 
         // The count continues from the value that the cluster knows, so a restart before the next report loses nothing.
         Assert.Equal(3, StartCount.Read(observer.Host.Folder).Starts);
-        var since = Far!.OldDisk;
+        var since = ObserverNode!.OldDisk;
         await StartAgainAsync(observer);
         await StartedAsync(4);
-        Assert.Equal(since, Far!.OldDisk);
+        Assert.Equal(since, ObserverNode!.OldDisk);
     }
 
-    private Node? Far => cluster.Node.Session.Store.Read().State.Nodes.FindLiving("far");
+    private Node? ObserverNode => cluster.Node.Session.Store.Read().State.Nodes.FindActive("far");
 
-    private Task StartedAsync(long times) => Within.UntilAsync(() => Far is { } node && DiskCopies.StartsOf(node, MemberId.None) == times);
+    private Task StartedAsync(long times) => Within.UntilAsync(() => ObserverNode is { } node && DiskCopies.StartsOf(node, MemberId.None) == times);
 
     private static Task StartAgainAsync(TestNode node) => node.Host.ChangeAsync(async () =>
     {

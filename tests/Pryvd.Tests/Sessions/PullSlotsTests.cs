@@ -8,34 +8,34 @@ public sealed class PullSlotsTests
     private readonly PullSlots _slots = new();
 
     [Fact]
-    public void Above_the_capacity_there_is_no_place_until_one_is_given_back()
+    public void At_capacity_no_slot_is_available_until_one_is_released()
     {
-        var first = _slots.TryTake("a", 2)!;
-        Assert.NotNull(_slots.TryTake("b", 2));
-        Assert.Null(_slots.TryTake("c", 2));
+        var first = _slots.TryAcquire("a", 2)!;
+        Assert.NotNull(_slots.TryAcquire("b", 2));
+        Assert.Null(_slots.TryAcquire("c", 2));
 
         first.Dispose();
 
-        Assert.NotNull(_slots.TryTake("c", 2));
+        Assert.NotNull(_slots.TryAcquire("c", 2));
         Assert.Equal(["b", "c"], _slots.Children.Order());
     }
 
     [Fact]
-    public void A_child_that_comes_again_takes_its_own_place_and_its_former_stream_ends()
+    public void A_reconnecting_child_reuses_its_slot_and_its_previous_stream_ends()
     {
-        var former = _slots.TryTake("a", 1)!;
-        var again = _slots.TryTake("a", 1)!;
+        var previous = _slots.TryAcquire("a", 1)!;
+        var again = _slots.TryAcquire("a", 1)!;
 
-        Assert.True(former.Ended.IsCancellationRequested);
-        former.Dispose();
+        Assert.True(previous.Ended.IsCancellationRequested);
+        previous.Dispose();
         Assert.False(again.Ended.IsCancellationRequested);
         Assert.Equal(["a"], _slots.Children);
     }
 
     [Fact]
-    public void A_new_leader_keeps_few()
+    public void A_new_leader_keeps_only_a_few_children()
     {
-        var taken = Enumerable.Range(0, 10).Select(i => _slots.TryTake($"n{i}", 32)!).ToList();
+        var taken = Enumerable.Range(0, 10).Select(i => _slots.TryAcquire($"n{i}", 32)!).ToList();
 
         _slots.Shrink(4);
 
@@ -43,30 +43,30 @@ public sealed class PullSlotsTests
     }
 
     [Fact]
-    public async Task The_end_waits_for_those_who_are_served()
+    public async Task Closing_waits_for_open_streams()
     {
-        var slot = _slots.TryTake("a", 1)!;
+        var slot = _slots.TryAcquire("a", 1)!;
         var closing = _slots.CloseAsync();
 
         Assert.True(slot.Ended.IsCancellationRequested);
         Assert.False(closing.IsCompleted);
-        Assert.Null(_slots.TryTake("b", 9));
+        Assert.Null(_slots.TryAcquire("b", 9));
 
         slot.Dispose();
         await closing.WaitAsync(TimeSpan.FromSeconds(30));
     }
 
     [Fact]
-    public async Task A_former_stream_is_waited_for_as_well()
+    public async Task Closing_also_waits_for_a_replaced_stream()
     {
-        var former = _slots.TryTake("a", 1)!;
-        var again = _slots.TryTake("a", 1)!;
+        var previous = _slots.TryAcquire("a", 1)!;
+        var again = _slots.TryAcquire("a", 1)!;
         var closing = _slots.CloseAsync();
         again.Dispose();
 
         Assert.False(closing.IsCompleted);
 
-        former.Dispose();
+        previous.Dispose();
         await closing.WaitAsync(TimeSpan.FromSeconds(30));
     }
 }

@@ -9,32 +9,32 @@ public sealed class TimingFollowerTests
 {
     private static readonly Settings Slow = Settings.Default with { HeartbeatMs = 200, ElectionMs = 2_000 };
 
-    private readonly List<ReplicaOptions> _taken = [];
+    private readonly List<ReplicaOptions> _applied = [];
 
     /// <summary>After a crash the state lags behind the log, so the replica starts with outdated settings.</summary>
     [Fact]
-    public async Task What_was_replayed_before_the_first_look_is_taken_over()
+    public async Task Settings_replayed_before_the_first_poll_are_applied()
     {
-        await FollowAsync(begunWith: Settings.Default, now: Slow);
-        Assert.Equal((20, 200), Assert.Single(_taken) is var options ? (options.Raft.HeartbeatTicks, options.Raft.ElectionTicks) : default);
+        await FollowAsync(initial: Settings.Default, now: Slow);
+        Assert.Equal((20, 200), Assert.Single(_applied) is var options ? (options.Raft.HeartbeatTicks, options.Raft.ElectionTicks) : default);
     }
 
     [Fact]
-    public async Task What_the_replica_runs_with_already_is_not_passed_on_again()
+    public async Task Unchanged_settings_are_not_applied_again()
     {
-        await FollowAsync(begunWith: Slow, now: Slow);
-        Assert.Empty(_taken);
+        await FollowAsync(initial: Slow, now: Slow);
+        Assert.Empty(_applied);
     }
 
-    private async Task FollowAsync(Settings begunWith, Settings now)
+    private async Task FollowAsync(Settings initial, Settings now)
     {
-        var looked = new TaskCompletionSource();
+        var wasRead = new TaskCompletionSource();
         Settings Read()
         {
-            looked.TrySetResult();
+            wasRead.TrySetResult();
             return now;
         }
 
-        await new TimingFollower(begunWith, Read, _taken.Add).Periodic.RunAsync(TimeProvider.System, looked.Task).WaitAsync(TimeSpan.FromSeconds(10));
+        await new TimingFollower(initial, Read, _applied.Add).Periodic.RunAsync(TimeProvider.System, wasRead.Task).WaitAsync(TimeSpan.FromSeconds(10));
     }
 }

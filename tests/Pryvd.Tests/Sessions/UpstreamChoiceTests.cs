@@ -18,7 +18,7 @@ public sealed class UpstreamChoiceTests
     }
 
     [Fact]
-    public void Each_failure_doubles_the_pause_up_to_a_bound_and_chance_takes_up_to_half_of_it()
+    public void Each_failure_doubles_the_backoff_up_to_a_limit_and_jitter_removes_up_to_half()
     {
         Assert.Equal(UpstreamChoice.FirstPause, UpstreamChoice.Pause(1, 1));
         Assert.Equal(UpstreamChoice.FirstPause / 2, UpstreamChoice.Pause(1, 0));
@@ -39,7 +39,7 @@ public sealed class UpstreamChoiceTests
     }
 
     [Fact]
-    public void A_better_one_is_looked_for_only_among_those_that_may_be_tried()
+    public void An_upstream_in_backoff_does_not_count_as_better()
     {
         var choice = new UpstreamChoice();
         choice.Failed("a", At(0), 1);
@@ -51,7 +51,7 @@ public sealed class UpstreamChoiceTests
     }
 
     [Fact]
-    public void Serving_makes_up_for_failures_and_who_is_no_candidate_any_more_is_forgotten()
+    public void Success_resets_the_failures_and_removed_candidates_are_forgotten()
     {
         var choice = new UpstreamChoice();
         choice.Failed("a", At(0), 1);

@@ -20,7 +20,7 @@ public sealed class UpstreamPlanTests
          select (Make(members, observers, zones, seed), seed)).ToArbitrary();
 
     [Fact]
-    public void There_is_no_cycle_even_when_each_goes_by_another_list_and_takes_any_candidate() => Prop.ForAll(Clusters(), c =>
+    public void There_is_no_cycle_even_when_observers_know_different_nodes_and_pick_any_candidate() => Prop.ForAll(Clusters(), c =>
     {
         var random = new Random(c.Seed);
         var upstream = new Dictionary<string, string>();
@@ -35,7 +35,7 @@ public sealed class UpstreamPlanTests
     }).Check(Thorough);
 
     [Fact]
-    public void Every_candidate_leads_at_least_one_level_up_so_the_way_is_short_whichever_is_taken() => Prop.ForAll(Clusters(), c =>
+    public void Every_candidate_is_at_least_one_level_higher_so_any_path_to_a_member_is_short() => Prop.ForAll(Clusters(), c =>
     {
         var random = new Random(c.Seed);
         var upstream = new Dictionary<string, string>();
@@ -49,7 +49,7 @@ public sealed class UpstreamPlanTests
     }).Check(Thorough);
 
     [Fact]
-    public void All_find_room_when_each_takes_the_first_that_has_it_and_no_observer_is_planned_for_more_than_half() => Prop.ForAll(Clusters(), c =>
+    public void Every_observer_finds_a_free_slot_and_none_serves_more_than_its_planned_children() => Prop.ForAll(Clusters(), c =>
     {
         var children = new Dictionary<string, int>();
         var members = c.Nodes.Count(n => n.IsMember);

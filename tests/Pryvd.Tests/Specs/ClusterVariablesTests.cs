@@ -22,10 +22,10 @@ public sealed class ClusterVariablesTests
     [InlineData("{% if var contains 'a.b' %}{{ var.a.b }}{% else %}{{ var.c }}{% endif %}", "c")]
     [InlineData("{% for user in var.users %}{{ user.name }}{% endfor %}{% assign key = 'd' %}{{ var[key] }}", "users")]
     [InlineData("no variable", "")]
-    public void Templates_fail_without_those_that_they_do_not_ask_for_first(string template, string keys)
+    public void A_template_requires_the_variables_that_it_does_not_test_for_first(string template, string keys)
     {
         var spec = Files.One($"component: core\ncommand: [/bin/core]\nfiles: [{{ path: f, template: \"{template}\" }}]");
-        Assert.Equal(keys, string.Join(' ', TemplateVariables.Of(spec)));
+        Assert.Equal(keys, string.Join(' ', TemplateVariables.RequiredBy(spec)));
     }
 
     [Theory]
@@ -33,7 +33,7 @@ public sealed class ClusterVariablesTests
     [InlineData("${var}")]
     [InlineData("${var.a b}")]
     [InlineData("${vars.a}")]
-    public void What_cannot_be_a_variable_is_a_fault(string name)
+    public void An_invalid_variable_reference_is_an_error(string name)
     {
         var (_, faults) = Files.Read($"component: core\ncommand: [/bin/core, \"{name}\"]");
         Assert.Contains("and var.KEY for variables of the cluster", Assert.Single(faults).Message, StringComparison.Ordinal);

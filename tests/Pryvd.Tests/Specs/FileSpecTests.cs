@@ -21,11 +21,11 @@ public sealed class FileSpecTests
         Assert.Equal(["0600", "0640", "0600", "0600"], spec.Files.Select(file => file.ModeText));
         Assert.Equal([FileChange.Nothing, FileChange.Restart, FileChange.Signal, FileChange.Command], spec.Files.Select(file => file.OnChange));
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
-        Assert.Equal(RunPart.Of(spec), RunPart.Of(spec with { Files = [spec.Files[0] with { Template = "y" }] }));
+        Assert.Equal(RuntimeSpec.Fingerprint(spec), RuntimeSpec.Fingerprint(spec with { Files = [spec.Files[0] with { Template = "y" }] }));
 
         // A file change that needs a restart is rolled out as an update, so that a bad change is rolled back.
-        Assert.Equal(RunPart.Of(spec, withFiles: true), RunPart.Of(spec with { Files = [spec.Files[0] with { Template = "y" }, .. spec.Files.Skip(1)] }, withFiles: true));
-        Assert.NotEqual(RunPart.Of(spec, withFiles: true), RunPart.Of(spec with { Files = [spec.Files[0], spec.Files[1] with { Template = "y" }, .. spec.Files.Skip(2)] }, withFiles: true));
+        Assert.Equal(RuntimeSpec.Fingerprint(spec, withFiles: true), RuntimeSpec.Fingerprint(spec with { Files = [spec.Files[0] with { Template = "y" }, .. spec.Files.Skip(1)] }, withFiles: true));
+        Assert.NotEqual(RuntimeSpec.Fingerprint(spec, withFiles: true), RuntimeSpec.Fingerprint(spec with { Files = [spec.Files[0], spec.Files[1] with { Template = "y" }, .. spec.Files.Skip(2)] }, withFiles: true));
     }
 
     [Theory]
@@ -43,14 +43,14 @@ public sealed class FileSpecTests
     [InlineData("{ path: a, template: x, on_change: { command: [] } }", "the command is empty")]
     [InlineData("{ path: a, template: \"{% if %}\" }", "line 1 of the template: Invalid 'if' tag")]
     [InlineData("{ path: a, template: { file: missing } }", "was not provided")]
-    public void A_wrong_file_is_a_fault_with_its_place(string files, string cause)
+    public void An_invalid_file_entry_is_reported_with_its_line(string files, string cause)
     {
         var (_, faults) = Files.Read($"component: a\ncommand: [/bin/a]\nfiles: [{files}]");
         Assert.Contains(faults, fault => fault.Line == 3 && fault.Message.Contains(cause, StringComparison.Ordinal));
     }
 
     [Fact]
-    public void A_template_may_lie_beside_the_file()
+    public void A_template_may_be_a_separate_file_next_to_the_component_file()
     {
         const string yaml = "component: a\ncommand: [/bin/a]\nfiles: [{ path: a, template: { file: a.liquid } }]";
         Assert.Equal(["a.liquid"], SpecFiles.TemplatePaths(yaml));

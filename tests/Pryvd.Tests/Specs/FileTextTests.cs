@@ -12,26 +12,26 @@ public sealed class FileTextTests
 
     [Theory]
     [MemberData(nameof(Encodings))]
-    public void Text_in_any_encoding_of_Unicode_is_the_same_text(string encoding, bool hasMark)
+    public void Text_in_any_encoding_of_Unicode_is_the_same_text(string encoding, bool hasBom)
     {
         var writer = Encoding.GetEncoding(encoding);
-        byte[] bytes = [.. hasMark ? writer.GetPreamble() : [], .. writer.GetBytes(Text)];
+        byte[] bytes = [.. hasBom ? writer.GetPreamble() : [], .. writer.GetBytes(Text)];
 
-        Assert.Equal((Text, ""), FileText.Of(bytes));
+        Assert.Equal((Text, ""), FileText.Decode(bytes));
     }
 
     [Theory]
     [InlineData("")]
     [InlineData("a")]
     [InlineData("ab\0")]
-    public void Short_texts_are_UTF_8(string text) => Assert.Equal(text, FileText.Of(Encoding.UTF8.GetBytes(text)).Text);
+    public void Short_texts_are_UTF_8(string text) => Assert.Equal(text, FileText.Decode(Encoding.UTF8.GetBytes(text)).Text);
 
     [Fact]
     public void Another_encoding_is_refused_with_the_line()
     {
-        var (text, problem) = FileText.Of(Encoding.Latin1.GetBytes("name: n1\ncity: Köln\n"));
+        var (text, error) = FileText.Decode(Encoding.Latin1.GetBytes("name: n1\ncity: Köln\n"));
 
         Assert.Null(text);
-        Assert.Equal("is not UTF-8 text: see line 2; save it as UTF-8.", problem);
+        Assert.Equal("is not UTF-8 text: see line 2; save it as UTF-8.", error);
     }
 }

@@ -65,7 +65,7 @@ internal static class Files
 
         """;
 
-    public static readonly Dictionary<string, ArtifactFacts> Artifacts = new(StringComparer.Ordinal)
+    public static readonly Dictionary<string, ArtifactInfo> Artifacts = new(StringComparer.Ordinal)
     {
         ["build/core.tar.gz"] = new(new string('a', 64), 1_234),
     };

@@ -17,8 +17,8 @@ public sealed class HookSpecTests
             """);
         Assert.Equal(["freeze:/bin/freeze:5000", "thaw:/bin/thaw ${PRYVD_USER}:60000"], spec.Hooks.Select(hook => $"{hook.Key}:{string.Join(' ', hook.Value.Command)}:{hook.Value.TimeoutMs}"));
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
-        Assert.Equal(RunPart.Of(spec), RunPart.Of(Files.One("component: a\ncommand: [/bin/a]")));
-        Assert.Equal(2u, SpecVersions.Of(SpecJson.Write(spec), 9));
+        Assert.Equal(RuntimeSpec.Fingerprint(spec), RuntimeSpec.Fingerprint(Files.One("component: a\ncommand: [/bin/a]")));
+        Assert.Equal(2u, SpecVersions.RequiredVersion(SpecJson.Write(spec), 9));
     }
 
     [Theory]
@@ -28,7 +28,7 @@ public sealed class HookSpecTests
     [InlineData("{ freeze: /bin/a; /bin/b }", "needs a shell")]
     [InlineData("{ freeze: [/bin/a, \"${PRYVD_USR}\"] }", "${PRYVD_USR} is not defined")]
     [InlineData("{ freeze: { command: [/bin/a], timeout: 10ms } }", "timeout must be from 1s")]
-    public void A_wrong_hook_is_a_fault_with_its_place(string hooks, string cause)
+    public void An_invalid_hook_is_reported_with_its_line(string hooks, string cause)
     {
         var (_, faults) = Files.Read($"component: a\ncommand: [/bin/a]\nhooks: {hooks}");
         Assert.Contains(faults, fault => fault.Line == 3 && fault.Message.Contains(cause, StringComparison.Ordinal));

@@ -14,7 +14,7 @@ public sealed class InstanceIdTests
     {
         Assert.True(InstanceId.TryParse(text, out var id));
         Assert.Equal((new InstanceId("core", ordinal, copy), number, text), (id, id.Number, id.ToString()));
-        Assert.Equal(id, InstanceId.Of("core", number));
+        Assert.Equal(id, InstanceId.FromNumber("core", number));
     }
 
     [Theory]
@@ -30,7 +30,7 @@ public sealed class InstanceIdTests
     [InlineData("core/1000")]
     [InlineData("core/-1")]
     [InlineData("/0")]
-    public void Anything_else_is_no_instance(string text) => Assert.False(InstanceId.TryParse(text, out _));
+    public void Other_text_is_not_an_instance_id(string text) => Assert.False(InstanceId.TryParse(text, out _));
 
     [Fact]
     public void Copies_are_listed_beside_their_instance()

@@ -29,26 +29,26 @@ public sealed class SchemaTests
     [Fact]
     public void The_manual_has_the_tables_of_keys()
     {
-        string[] right = [Rows(KeyOf.Component), Rows(KeyOf.Part)];
+        string[] expected = [Rows(KeyScope.Component), Rows(KeyScope.Part)];
         if (Environment.GetEnvironmentVariable("PRYVD_WRITE_SCHEMA") == "1")
         {
-            File.WriteAllText(Manual, right.Zip(Tables()).Aggregate(File.ReadAllText(Manual), (text, table) => text.Replace(table.Second, table.First, StringComparison.Ordinal)));
+            File.WriteAllText(Manual, expected.Zip(Tables()).Aggregate(File.ReadAllText(Manual), (text, table) => text.Replace(table.Second, table.First, StringComparison.Ordinal)));
         }
 
-        Assert.Equal(right, Tables());
+        Assert.Equal(expected, Tables());
     }
 
     [Fact]
-    public void Every_example_is_right_by_the_parser_and_by_the_schema()
+    public void Every_example_is_valid_for_the_parser_and_for_the_schema()
     {
         var examples = Examples().ToList();
         Assert.NotEmpty(examples);
         Assert.All(examples, example =>
         {
-            var artifacts = SpecFiles.Contents(example.Yaml).ToDictionary(content => content.Name, _ => new ArtifactFacts(new string('a', 64), 1, $"sha256:{new string('a', 64)}"));
+            var artifacts = SpecFiles.Contents(example.Yaml).ToDictionary(content => content.Name, _ => new ArtifactInfo(new string('a', 64), 1, $"sha256:{new string('a', 64)}"));
             var templates = SpecFiles.TemplatePaths(example.Yaml).ToDictionary(path => path, path => File.ReadAllText(Path.Combine(Path.GetDirectoryName(example.Name)!, path)));
             Assert.Empty(SpecFiles.Read([new SpecFile(example.Name, example.Yaml, artifacts) { Templates = templates }]).Faults);
-            Assert.All(Documents(example.Yaml), document => Assert.Empty(TinySchema.Problems(Schema, document)));
+            Assert.All(Documents(example.Yaml), document => Assert.Empty(TinySchema.Validate(Schema, document)));
         });
     }
 
@@ -67,18 +67,18 @@ public sealed class SchemaTests
     [InlineData("component: a\ncommand: [x]\nconstraints: [{ is: b }]")]
     [InlineData("component: a\ncommand: [x]\nresources: { memory: 1G }")]
     [InlineData("component: a\ncommand: [x]\nexclusive: maybe")]
-    public void What_is_not_of_the_shape_is_refused_by_both(string yaml)
+    public void A_malformed_file_is_refused_by_the_parser_and_by_the_schema(string yaml)
     {
         Assert.NotEmpty(Files.Read(yaml).Faults);
-        Assert.NotEmpty(TinySchema.Problems(Schema, Assert.Single(Documents(yaml))));
+        Assert.NotEmpty(TinySchema.Validate(Schema, Assert.Single(Documents(yaml))));
     }
 
     private static string[] Tables() =>
         [.. Regex.Matches(File.ReadAllText(Manual), @"(?<=\| key \| meaning \| default \|\n\|---\|---\|---\|\n)(\| `.*\n)+").Take(2).Select(table => table.Value)];
 
     /// <summary>Renders the table rows. For parts, only the keys that are specific to parts are listed.</summary>
-    private static string Rows(KeyOf kind) => string.Concat(SpecFields.Keys(kind).Where(field => kind == KeyOf.Component || field.Of == kind)
-        .Select(field => $"| `{field.Key!.Name}` | {field.Meaning} | {(field.Standard.Length > 0 ? field.Standard : "none")} |\n"));
+    private static string Rows(KeyScope kind) => string.Concat(SpecFields.Keys(kind).Where(field => kind == KeyScope.Component || field.Scope == kind)
+        .Select(field => $"| `{field.Key!.Name}` | {field.Meaning} | {(field.DefaultText.Length > 0 ? field.DefaultText : "none")} |\n"));
 
     private static JsonObject Schema => JsonNode.Parse(ComponentSchema.Text())!.AsObject();
 
@@ -108,7 +108,7 @@ public sealed class SchemaTests
     {
         YamlMap map => new JsonObject(map.Entries.Select(entry => KeyValuePair.Create(entry.Key.Value, Json(entry.Value)))),
         YamlList list => new JsonArray([.. list.Items.Select(Json)]),
-        YamlText { IsNothing: true } => null,
+        YamlText { IsNull: true } => null,
         YamlText { IsPlain: true, Value: "true" or "false" } text => JsonValue.Create(text.Value == "true"),
         YamlText { IsPlain: true } text when decimal.TryParse(text.Value, System.Globalization.NumberStyles.AllowDecimalPoint, null, out var number) => JsonValue.Create(number),
         YamlText text => JsonValue.Create(text.Value),

@@ -12,7 +12,7 @@ public sealed class SpecDiffTests
     [Fact]
     public void A_new_component_shows_what_is_not_the_default()
     {
-        var diff = SpecDiff.Of(null, Files.One("component: a\ncommand: [x]\ncount: 3\nports: { http: auto }"));
+        var diff = SpecDiff.Create(null, Files.One("component: a\ncommand: [x]\ncount: 3\nports: { http: auto }"));
         Assert.Equal((SpecDiff.New, "command=[\"x\"] count=3 ports.http.fixed=null ports.http.name=\"http\""), (diff.Change, Fields(diff)));
     }
 
@@ -22,7 +22,7 @@ public sealed class SpecDiffTests
     [Fact]
     public void A_changed_one_shows_old_and_new_of_each_field()
     {
-        var diff = SpecDiff.Of(Component(Spec), Spec with { Count = 5, Ports = [new PortSpec("http", 80), Spec.Ports[1]], Spread = [] });
+        var diff = SpecDiff.Create(Component(Spec), Spec with { Count = 5, Ports = [new PortSpec("http", 80), Spec.Ports[1]], Spread = [] });
         Assert.Equal(SpecDiff.Changed, diff.Change);
         Assert.Equal(
             [new FieldChange("count", "2", "5"), new FieldChange("ports.http.fixed", "null", "80"), new FieldChange("spread", "[\"datacenter\",\"rack\"]", "[]")],
@@ -30,17 +30,17 @@ public sealed class SpecDiffTests
     }
 
     [Fact]
-    public void Entries_of_one_name_are_told_apart()
+    public void Entries_with_the_same_name_are_distinguished()
     {
         TagConstraint[] both = [new("zone", ["a"], true), new("zone", ["b"], true)];
         var before = Spec with { Constraints = both };
-        var diff = SpecDiff.Of(Component(before), before with { Constraints = [both[0] with { Values = ["c"] }, both[1]] });
+        var diff = SpecDiff.Create(Component(before), before with { Constraints = [both[0] with { Values = ["c"] }, both[1]] });
         Assert.Equal([new FieldChange("constraints[0].values", "[\"a\"]", "[\"c\"]")], diff.Fields);
     }
 
     private static object Shown(ComponentSpec spec)
     {
-        var diff = SpecDiff.Of(Component(Spec), spec);
+        var diff = SpecDiff.Create(Component(Spec), spec);
         return new { diff.Change, Fields = Fields(diff) };
     }
 

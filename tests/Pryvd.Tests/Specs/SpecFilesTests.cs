@@ -31,31 +31,31 @@ public sealed class SpecFilesTests
     }
 
     [Fact]
-    public void Where_and_when_it_runs_are_kept_and_written_as_they_were_read()
+    public void Placement_and_schedule_survive_a_round_trip()
     {
         const string file = "component: nightly\ncount: each_node\nschedule: { at: 0 3 * * *, zone: Europe/Zurich }\ncommand: [/usr/bin/job]\nrestart: { retries: 2 }\nports: { http: auto }\nroutes: { example.com/api/: http, \"*.example.com\": http }\n";
         var spec = Files.One(file);
 
-        Assert.Equal((true, 0, new ScheduleSpec("0 3 * * *", "Europe/Zurich"), 2, true), (spec.OnEachNode, spec.Count, spec.Schedule, spec.Restart.Retries, RunOnce.IsOf(spec)));
+        Assert.Equal((true, 0, new ScheduleSpec("0 3 * * *", "Europe/Zurich"), 2, true), (spec.OnEachNode, spec.Count, spec.Schedule, spec.Restart.Retries, RunOnce.AppliesTo(spec)));
         Assert.Equal([new RouteSpec("example.com", "http") { Path = "/api" }, new RouteSpec("*.example.com", "http")], spec.Routes);
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
-        Assert.Equal(SpecJson.Write(spec), SpecJson.Write(Files.One(SpecText.Of(spec))));
+        Assert.Equal(SpecJson.Write(spec), SpecJson.Write(Files.One(SpecYaml.Format(spec))));
         Assert.Equal(0, Files.One("component: a\nschedule: \"@daily\"\ncommand: [/bin/a]\n").Restart.Retries);
-        Assert.Equal(3u, SpecVersions.Of(SpecJson.Write(Files.One("component: a\ncommand: [/bin/a]\nports: { http: auto }\nroutes: { \"{user}.example\": http }\n")), 9));
+        Assert.Equal(3u, SpecVersions.RequiredVersion(SpecJson.Write(Files.One("component: a\ncommand: [/bin/a]\nports: { http: auto }\nroutes: { \"{user}.example\": http }\n")), 9));
     }
 
     [Fact]
-    public void What_a_unit_has_beside_the_usual_is_kept_and_needs_nodes_of_this_release()
+    public void Custom_unit_settings_are_kept_and_need_nodes_of_this_release()
     {
         const string file = "component: a\ncommand: [/bin/a]\ndriver: systemd\nrun: each_boot\nunit: { PrivateTmp: true, ReadWritePaths: [/a, \"/b ${var.folder}\"] }\n";
         var spec = Files.One(file);
 
-        Assert.Equal((true, true), (spec.EachBoot, RunOnce.IsOf(spec)));
+        Assert.Equal((true, true), (spec.EachBoot, RunOnce.AppliesTo(spec)));
         Assert.Equal(["PrivateTmp=true", "ReadWritePaths=/a,/b ${var.folder}"], spec.Unit.Select(setting => $"{setting.Key}={string.Join(',', setting.Value)}"));
         Assert.Equal(["folder"], ClusterVariables.KeysOf(spec));
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
-        Assert.Equal(SpecJson.Write(spec), SpecJson.Write(Files.One(SpecText.Of(spec))));
-        Assert.Equal(4u, SpecVersions.Of(SpecJson.Write(spec), 9));
+        Assert.Equal(SpecJson.Write(spec), SpecJson.Write(Files.One(SpecYaml.Format(spec))));
+        Assert.Equal(4u, SpecVersions.RequiredVersion(SpecJson.Write(spec), 9));
     }
 
     [Theory]
@@ -74,8 +74,8 @@ public sealed class SpecFilesTests
     [InlineData("restart: { retries: 1 }", "always restarted")]
     [InlineData("ports: { http: auto }\nroutes: { example.com//api: http }", "not a valid route path")]
     [InlineData("ports: { http: auto }\nroutes: { a.*.example.com: http }", "not a valid host name")]
-    public void What_cannot_go_together_is_refused(string keys, string problem) =>
-        Assert.Contains(problem, Assert.Single(Files.Read($"component: a\ncommand: [/bin/a]\n{keys}\n").Faults).Message, StringComparison.Ordinal);
+    public void Conflicting_settings_are_refused(string keys, string error) =>
+        Assert.Contains(error, Assert.Single(Files.Read($"component: a\ncommand: [/bin/a]\n{keys}\n").Faults).Message, StringComparison.Ordinal);
 
     [Fact]
     public void A_component_can_be_left_out_of_backups_without_a_restart()
@@ -83,12 +83,12 @@ public sealed class SpecFilesTests
         const string file = "component: web\ncommand: [/usr/bin/web]\n";
         var (with, without) = (Files.One(file), Files.One(file + "backup: false\n"));
         Assert.Equal((true, false), (with.Backup, SpecJson.Read(SpecJson.Write(without)).Backup));
-        Assert.Equal((1u, 2u), (SpecVersions.Of(SpecJson.Write(with), 9), SpecVersions.Of(SpecJson.Write(without), 9)));
-        Assert.Equal(RunPart.Of(with), RunPart.Of(without));
+        Assert.Equal((1u, 2u), (SpecVersions.RequiredVersion(SpecJson.Write(with), 9), SpecVersions.RequiredVersion(SpecJson.Write(without), 9)));
+        Assert.Equal(RuntimeSpec.Fingerprint(with), RuntimeSpec.Fingerprint(without));
     }
 
     [Fact]
-    public void What_is_not_said_is_as_the_model_has_it()
+    public void Omitted_keys_get_the_defaults_of_the_model()
     {
         var spec = Files.One("component: web\ncommand: [/usr/bin/web]\n");
 
@@ -96,7 +96,7 @@ public sealed class SpecFilesTests
     }
 
     [Fact]
-    public void Limits_of_a_unit_are_kept_as_they_are_said()
+    public void Limits_of_a_unit_are_kept_as_written()
     {
         var spec = Files.One("component: web\ncommand: [/usr/bin/web]\ndriver: systemd\nlimits: { cpu: 1.5, memory: 64MiB, tasks: 12 }\n");
 
@@ -115,7 +115,7 @@ public sealed class SpecFilesTests
     }
 
     [Fact]
-    public void Numbers_and_flags_may_stand_in_quotes()
+    public void Numbers_and_flags_may_be_quoted()
     {
         var spec = Files.One("component: web\ncommand: [/usr/bin/web]\ncount: \"2\"\nexclusive: 'false'\nports: { http: \"8080\" }\n");
 
@@ -123,16 +123,16 @@ public sealed class SpecFilesTests
     }
 
     [Fact]
-    public void What_runs_once_and_the_host_of_a_check_are_specs_that_every_version_can_keep()
+    public void Run_once_and_the_host_of_a_check_can_be_stored_by_every_version()
     {
         var spec = Files.One("component: job\ncommand: [/bin/true]\nrun: once\nports: { web: auto }\nchecks: [{ http: /, host: www.example.com }]\n");
 
-        Assert.True(RunOnce.IsOf(spec));
-        Assert.Contains(new FieldChange("run", "", "\"once\""), SpecDiff.Of(null, spec).Fields);
-        Assert.DoesNotContain(SpecDiff.Of(null, spec).Fields, field => field.Path.Contains("run-once", StringComparison.Ordinal));
+        Assert.True(RunOnce.AppliesTo(spec));
+        Assert.Contains(new FieldChange("run", "", "\"once\""), SpecDiff.Create(null, spec).Fields);
+        Assert.DoesNotContain(SpecDiff.Create(null, spec).Fields, field => field.Path.Contains("run-once", StringComparison.Ordinal));
         Assert.Equal("www.example.com", spec.Checks[0].Host);
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
-        Assert.False(RunOnce.IsOf(Files.One("component: job\ncommand: [/bin/true]\nrun: always\n")));
+        Assert.False(RunOnce.AppliesTo(Files.One("component: job\ncommand: [/bin/true]\nrun: always\n")));
         Assert.Contains("a host name", Assert.Single(Files.Read("component: a\ncommand: [x]\nports: { web: auto }\nchecks: [{ http: /, host: 'a b' }]\n").Faults).Message, StringComparison.Ordinal);
     }
 
@@ -145,11 +145,11 @@ public sealed class SpecFilesTests
     }
 
     [Fact]
-    public void A_port_need_not_be_named_where_there_is_one_alone() =>
+    public void A_check_may_omit_the_port_if_there_is_only_one() =>
         Assert.Equal("web", Files.One("component: a\ncommand: [x]\nports: { web: auto }\nchecks:\n  - http: /\n").Checks[0].Port);
 
     [Fact]
-    public void The_paths_of_artifacts_are_found_before_they_are_given() =>
+    public void Artifact_paths_can_be_listed_before_the_artifacts_are_provided() =>
         Assert.Equal(["build/core.tar.gz", "b.zip"], SpecFiles.Contents(Files.Full + "---\ncomponent: b\nartifact: { file: b.zip }\n---\nartifact: b.zip\n").Select(content => content.Name));
 
     [Theory]
@@ -158,7 +158,7 @@ public sealed class SpecFilesTests
     [InlineData("redis", false)]
     [InlineData("registry.example:5000/core:1.4", false)]
     public void An_image_is_a_file_or_a_name(string image, bool isFile) =>
-        Assert.Equal([new NamedContent(image, IsImage: true, isFile)], SpecFiles.Contents($"component: a\nimage: {image}\n"));
+        Assert.Equal([new ContentReference(image, IsImage: true, isFile)], SpecFiles.Contents($"component: a\nimage: {image}\n"));
 
     [Fact]
     public void An_image_is_a_container_that_needs_no_command_and_keeps_a_folder()
@@ -166,14 +166,14 @@ public sealed class SpecFilesTests
         var spec = Image("image: redis:7\n");
         Assert.Equal((Driver.Container, 0, "redis:7", ImageId), (spec.Driver, spec.Command.Count, spec.Image!.Name, spec.Image.Id));
         Assert.Equal(["/data"], spec.Image.Data);
-        Assert.Equal(RunPart.Of(spec), RunPart.Of(spec with { Image = spec.Image with { Name = "redis" }, Artifact = spec.Artifact! with { Size = 2 } }));
+        Assert.Equal(RuntimeSpec.Fingerprint(spec), RuntimeSpec.Fingerprint(spec with { Image = spec.Image with { Name = "redis" }, Artifact = spec.Artifact! with { Size = 2 } }));
         Assert.Equal(["/a", "/b/c"], Image("image: redis:7\ndata: [/a, /b/c]\nlimits: { memory: 64MiB }\n").Image!.Data);
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
-        Assert.Equal(2u, SpecVersions.Of(SpecJson.Write(spec), 9));
+        Assert.Equal(2u, SpecVersions.RequiredVersion(SpecJson.Write(spec), 9));
         var grouped = Image("image: redis:7\nuser: 1000:www\n");
         Assert.Equal(("1000", "www", "1000:www"), (grouped.User, grouped.Image!.Group, grouped.UserAndGroup));
         Assert.Equal(SpecJson.Write(grouped), SpecJson.Write(SpecJson.Read(SpecJson.Write(grouped))));
-        Assert.Equal(3u, SpecVersions.Of(SpecJson.Write(grouped), 9));
+        Assert.Equal(3u, SpecVersions.RequiredVersion(SpecJson.Write(grouped), 9));
     }
 
     [Theory]
@@ -181,10 +181,10 @@ public sealed class SpecFilesTests
     [InlineData("SIGINT", "stop: { grace: 1m }\n", "SIGINT")]
     [InlineData("SIGINT", "stop: { signal: SIGTERM }\n", "SIGTERM")]
     [InlineData("", "", "SIGTERM")]
-    public void A_container_is_stopped_by_the_signal_that_its_image_names_unless_the_file_has_one(string ofImage, string yaml, string signal)
+    public void A_container_is_stopped_by_the_signal_that_its_image_names_unless_the_file_has_one(string imageSignal, string yaml, string signal)
     {
-        var image = new ArtifactFacts(new string('a', 64), 1, ImageId, ofImage);
-        var (specs, _) = SpecFiles.Read([new SpecFile("a.yaml", $"component: a\nimage: redis:7\n{yaml}", new Dictionary<string, ArtifactFacts> { ["redis:7"] = image })]);
+        var image = new ArtifactInfo(new string('a', 64), 1, ImageId, imageSignal);
+        var (specs, _) = SpecFiles.Read([new SpecFile("a.yaml", $"component: a\nimage: redis:7\n{yaml}", new Dictionary<string, ArtifactInfo> { ["redis:7"] = image })]);
 
         Assert.Equal(signal, Assert.Single(specs).Stop.Signal);
     }
@@ -204,17 +204,17 @@ public sealed class SpecFilesTests
     [InlineData("command: [x]\ncapabilities: cap_net_bind_servce", "Did you mean 'NET_BIND_SERVICE'?")]
     [InlineData("image: redis:7\ncapabilities: [NET_RAW]", "write 'container: { cap_add: [...] }'")]
     [InlineData("command: [x]\ndriver: container", "a container needs an image")]
-    public void What_cannot_be_a_container_is_said(string yaml, string fault) => Assert.Contains(ReadImage(yaml).Faults, found => found.Message.Contains(fault, StringComparison.Ordinal));
+    public void Invalid_container_settings_are_reported(string yaml, string fault) => Assert.Contains(ReadImage(yaml).Faults, found => found.Message.Contains(fault, StringComparison.Ordinal));
 
     private static readonly string ImageId = $"sha256:{new string('b', 64)}";
 
     private static (IReadOnlyList<ComponentSpec> Specs, IReadOnlyList<SpecFault> Faults) ReadImage(string yaml) => SpecFiles.Read(
-        [new SpecFile("a.yaml", $"component: a\n{yaml}", new Dictionary<string, ArtifactFacts> { ["redis:7"] = new(new string('a', 64), 1, ImageId), ["b.zip"] = new(new string('a', 64), 1) })]);
+        [new SpecFile("a.yaml", $"component: a\n{yaml}", new Dictionary<string, ArtifactInfo> { ["redis:7"] = new(new string('a', 64), 1, ImageId), ["b.zip"] = new(new string('a', 64), 1) })]);
 
     private static ComponentSpec Image(string yaml) => Assert.Single(ReadImage(yaml).Specs);
 
     [Fact]
-    public void Misspelled_keys_are_told_once_each_and_are_not_missing()
+    public void Misspelled_keys_are_reported_once_and_not_also_as_missing()
     {
         var faults = Files.Read("componnt: a\ncomand: [x]\nfoo: 1\nbar: 2\n").Faults.Select(fault => fault.Message).ToList();
         Assert.Equal(["there is no key 'componnt' here. Did you mean 'component'?", "there is no key 'comand' here. Did you mean 'command'?", "there is no key 'bar' here"], faults.Where((_, i) => i != 2));
@@ -224,12 +224,12 @@ public sealed class SpecFilesTests
     [Theory]
     [InlineData("[Service]\nExecStart=/bin/app\n", "a systemd unit")]
     [InlineData("# jobs\n0 3 * * * save\n", "a crontab")]
-    public void What_others_run_leads_to_its_import(string text, string kind) =>
+    public void A_unit_or_crontab_gets_a_hint_to_import_it(string text, string kind) =>
         Assert.Equal($"core.yaml:1:1: this is {kind}; 'pryvd component import core.yaml' converts it to component files", Assert.Single(Files.Read(text).Faults).ToString());
 
     /// <summary>Compose files and systemd units also allow a command as one string.</summary>
     [Fact]
-    public void A_command_may_be_one_text()
+    public void A_command_may_be_a_single_string()
     {
         var spec = Files.Read("component: web\ncommand: /usr/bin/python3 -m http.server 'my site'\nprepare: [/bin/true -x]\nhooks: { freeze: /bin/sync }\nchecks: [{ command: /bin/test -d / }]\n").Specs.Single();
         Assert.Equal(["/usr/bin/python3", "-m", "http.server", "my site"], spec.Command);
@@ -239,7 +239,7 @@ public sealed class SpecFilesTests
     }
 
     [Fact]
-    public void A_compose_file_leads_to_its_import()
+    public void A_compose_file_gets_a_hint_to_import_it()
     {
         var fault = Assert.Single(Files.Read("services:\n  web:\n    image: nginx\n").Faults);
         Assert.Equal("core.yaml:2:3: this is a compose file; 'pryvd component import core.yaml' converts it to component files", fault.ToString());
@@ -306,7 +306,7 @@ public sealed class SpecFilesTests
     [InlineData("component: !x a", 1, 12, "tags (!), anchors (&) and aliases (*)")]
     [InlineData("component: [", 2, 1, "this is not YAML")]
     [InlineData("component: [[[[[[[[[]]]]]]]]]", 1, 19, "nested more than 8 levels deep")]
-    public void A_fault_is_told_with_its_place_and_what_to_do(string yaml, int line, int column, string part)
+    public void An_error_is_reported_with_its_position_and_a_fix(string yaml, int line, int column, string part)
     {
         var (specs, faults) = Files.Read(yaml);
         Assert.Empty(specs);
@@ -315,7 +315,7 @@ public sealed class SpecFilesTests
     }
 
     [Fact]
-    public void All_faults_are_told_at_once_with_the_name_of_the_file()
+    public void All_errors_are_reported_together_with_the_file_name()
     {
         var (_, faults) = Files.Read("component: a\ncommand: [x]\ncuont: 2\nhome: no\n---\ncomponent: b\ncommand: [./x]\npriority: 50\nuser: \"-\"\n");
         Assert.Equal(["core.yaml:3:1:", "core.yaml:4:7:", "core.yaml:7:1:", "core.yaml:9:1:"], faults.Select(fault => fault.ToString().Split(' ')[0]).Order(StringComparer.Ordinal));

@@ -19,7 +19,7 @@ public sealed class YamlParserTests
     [InlineData("a: 1\u00a0\n", 1, 5, "U+00A0")]
     [InlineData("a:\n  -\u3000b\n", 2, 4, "U+3000")]
     [InlineData("a: \u200b1\n", 1, 4, "U+200B")]
-    public void A_blank_that_is_no_space_is_named_with_its_place(string yaml, int line, int column, string named)
+    public void Special_whitespace_is_reported_with_its_position(string yaml, int line, int column, string named)
     {
         var refused = Assert.Throws<YamlException>(() => ReadAll(yaml));
 
@@ -33,21 +33,21 @@ public sealed class YamlParserTests
     [InlineData("a: |\n  x\n  \ty\n")]
     [InlineData("a:\t1\n")]
     [InlineData("a: 1 #\u00a0x\n")]
-    public void Where_they_are_text_or_do_no_harm_they_stay(string yaml) => ReadAll(yaml);
+    public void Special_whitespace_is_allowed_inside_text_and_where_it_is_harmless(string yaml) => ReadAll(yaml);
 
     [Theory]
     [InlineData("a: @home\n", 1, 4, "start with @; put it in quotes")]
     [InlineData("```yaml\na: 1\n```\n", 1, 1, "start with `")]
-    public void A_character_that_begins_no_value_is_named(string yaml, int line, int column, string said)
+    public void A_character_that_cannot_start_a_value_is_named(string yaml, int line, int column, string expected)
     {
         var refused = Assert.Throws<YamlException>(() => ReadAll(yaml));
 
-        Assert.Contains(said, refused.Message, StringComparison.Ordinal);
+        Assert.Contains(expected, refused.Message, StringComparison.Ordinal);
         Assert.Equal((line, column), ((int)refused.Start.Line, (int)refused.Start.Column));
     }
 
     [Fact]
-    public void Another_fault_below_a_tab_in_a_text_keeps_its_own_reason() =>
+    public void An_error_after_a_tab_in_a_block_scalar_keeps_its_own_reason() =>
         Assert.DoesNotContain("a tab", Assert.Throws<YamlException>(() => ReadAll("a: |\n  x\n  \ty\nb: 1\nc: [\n")).Message, StringComparison.Ordinal);
 
     private static void ReadAll(string yaml)

@@ -26,7 +26,7 @@ public sealed class DamageTests : IDisposable
     }
 
     [Fact]
-    public void A_state_of_an_older_form_is_refused_and_left_as_it_is()
+    public void A_state_with_an_older_schema_is_refused_and_left_as_it_is()
     {
         Fill(3);
         Change("PRAGMA user_version = 1");
@@ -55,7 +55,7 @@ public sealed class DamageTests : IDisposable
     }
 
     [Fact]
-    public void A_whole_state_is_found_whole_while_writes_go_on()
+    public void An_intact_state_passes_the_check_during_concurrent_writes()
     {
         Fill(100);
         using var store = StateStore.Open(folder.Path);
@@ -78,7 +78,7 @@ public sealed class DamageTests : IDisposable
     }
 
     [Fact]
-    public void A_row_that_is_no_longer_a_record_is_named()
+    public void An_unparsable_row_is_named()
     {
         Fill(100);
         Change("UPDATE nodes SET value = '{}' WHERE key = 'id1'");
@@ -89,7 +89,7 @@ public sealed class DamageTests : IDisposable
     [InlineData("cluster:k0")]
     [InlineData("cluster:k2500")]
     [InlineData("cluster:k4999")]
-    public void Of_many_variables_all_are_read_and_one_that_is_no_longer_a_record_is_named(string key)
+    public void Many_variables_are_all_read_and_an_unparsable_one_is_named(string key)
     {
         const int Many = 5_000;
         using (var store = StateStore.Open(folder.Path))
@@ -123,24 +123,24 @@ public sealed class DamageTests : IDisposable
     }
 
     [Fact]
-    public void A_damaged_file_ends_in_an_error_and_never_in_other_answers()
+    public void A_damaged_file_causes_an_error_and_never_wrong_answers()
     {
         Fill(400);
         var file = folder.File("state-0.db");
-        var whole = File.ReadAllBytes(file);
+        var original = File.ReadAllBytes(file);
         var digest = ReadAll();
         var random = new Random(1);
-        var noticed = 0;
+        var detected = 0;
         for (var i = 0; i < 25; i++)
         {
-            var bad = whole.ToArray();
+            var bad = original.ToArray();
             random.NextBytes(bad.AsSpan(random.Next(1, bad.Length / 4096) * 4096, 4096));
             File.WriteAllBytes(file, bad);
-            noticed += Notices(digest) ? 1 : 0;
+            detected += DetectsDamage(digest) ? 1 : 0;
         }
 
         // Damage to a free page can go unnoticed, because it cannot affect any answer.
-        Assert.InRange(noticed, 20, 25);
+        Assert.InRange(detected, 20, 25);
     }
 
     [Fact]
@@ -158,7 +158,7 @@ public sealed class DamageTests : IDisposable
     }
 
     [Fact]
-    public void A_lost_CURRENT_is_made_anew_when_there_is_no_doubt()
+    public void A_missing_CURRENT_is_recreated_when_there_is_only_one_database()
     {
         Fill(10);
         File.Delete(folder.File("CURRENT"));
@@ -176,7 +176,7 @@ public sealed class DamageTests : IDisposable
 
     /// <summary>Applied entries are safe in the log, which this test assumes is on another disk.</summary>
     [SmallDiskFact]
-    public void A_full_disk_holds_up_what_the_state_writes_and_loses_nothing()
+    public void A_full_disk_delays_writes_of_the_state_and_loses_nothing()
     {
         using var disk = new Folder();
         Assert.Equal(0, SmallDisk.Run("mount", "-t", "tmpfs", "-o", "size=8m", "tmpfs", disk.Path));
@@ -214,7 +214,7 @@ public sealed class DamageTests : IDisposable
         }
     }
 
-    private bool Notices(StateDigest before)
+    private bool DetectsDamage(StateDigest before)
     {
         try
         {
@@ -243,7 +243,7 @@ public sealed class DamageTests : IDisposable
     private void Fill(int entries)
     {
         using var store = StateStore.Open(folder.Path);
-        store.ApplyBatch(RandomLog.Of(9, entries));
+        store.ApplyBatch(RandomLog.Generate(9, entries));
     }
 
     private void Change(string sql)

@@ -9,7 +9,7 @@ namespace Pryvd.Tests.Store;
 /// <summary>Invariant 4: the same log produces the same rows, regardless of batch boundaries and restarts.</summary>
 public sealed class DeterminismTests
 {
-    private static readonly StoreOptions FewRequests = new() { KeptRequests = 40, CheckpointBytes = 100_000 };
+    private static readonly StoreOptions FewRequests = new() { ReplyRetentionEntries = 40, CheckpointBytes = 100_000 };
 
     [Theory]
     [InlineData(1)]
@@ -18,17 +18,17 @@ public sealed class DeterminismTests
     [InlineData(4)]
     public void The_same_log_gives_the_same_digest_in_any_batches_and_over_restarts(int seed)
     {
-        var log = RandomLog.Of(seed, 600);
-        using var whole = new Folder();
-        using var pieces = new Folder();
-        using var store = StateStore.Open(whole.Path, FewRequests);
+        var log = RandomLog.Generate(seed, 600);
+        using var singleBatch = new Folder();
+        using var batched = new Folder();
+        using var store = StateStore.Open(singleBatch.Path, FewRequests);
         var replies = store.ApplyBatch(log).Replies;
 
         Assert.InRange(replies.Count(reply => reply?.Code == "ok"), log.Count / 4, log.Count * 3 / 4);
         var random = new Random(seed);
         for (var done = 0; done < log.Count;)
         {
-            using var other = StateStore.Open(pieces.Path, FewRequests);
+            using var other = StateStore.Open(batched.Path, FewRequests);
             for (var batch = 0; batch < 5 && done < log.Count; batch++)
             {
                 var count = Math.Min(random.Next(1, 20), log.Count - done);
@@ -37,7 +37,7 @@ public sealed class DeterminismTests
             }
         }
 
-        using var again = StateStore.Open(pieces.Path, FewRequests);
+        using var again = StateStore.Open(batched.Path, FewRequests);
         Assert.Equal(store.Digest, again.Digest);
         Assert.Equal(store.Digest, store.RecomputeDigest());
     }
@@ -47,14 +47,14 @@ public sealed class DeterminismTests
     /// be merged into the rows already read.
     /// </summary>
     [Fact]
-    public void What_is_forgotten_does_not_depend_on_what_the_disk_has()
+    public void Pruning_does_not_depend_on_how_much_has_been_flushed()
     {
-        const int Kept = 5_000;
+        const int RetainedRequests = 5_000;
         var random = new Random(31);
         List<Entry> log = [Make.Entry(1, Make.Bootstrap()), Make.Entry(2, Make.Set("cluster", "pryvd.events.max_count", "6000"))];
         for (var index = 3; index <= 20_000; index++)
         {
-            var late = random.Next(10) == 0 ? random.Next(Kept) : random.Next(50);
+            var late = random.Next(10) == 0 ? random.Next(RetainedRequests) : random.Next(50);
             log.Add(Make.Entry(index, Make.Set("cluster", $"k{random.Next(9)}", $"{index}").With(Make.RequestId(index), Math.Max(0, index - late))));
         }
 
@@ -65,7 +65,7 @@ public sealed class DeterminismTests
         StateDigest DigestOf(TimeSpan pending)
         {
             using var folder = new Folder();
-            using var store = StateStore.Open(folder.Path, new StoreOptions { KeptRequests = Kept, PendingTime = pending });
+            using var store = StateStore.Open(folder.Path, new StoreOptions { ReplyRetentionEntries = RetainedRequests, MaxWriteDelay = pending });
             foreach (var batch in log.Chunk(100))
             {
                 store.ApplyBatch(batch);
@@ -81,7 +81,7 @@ public sealed class DeterminismTests
     [Theory]
     [InlineData(21)]
     [InlineData(22)]
-    public void Variables_are_and_count_after_a_restart_what_they_did_before(int seed)
+    public void Variables_and_their_counters_are_unchanged_after_a_restart(int seed)
     {
         var random = new Random(seed);
         string[] scopes = ["cluster", "node/a", "node/a-b", "group/a", "component/z"];
@@ -118,15 +118,15 @@ public sealed class DeterminismTests
     [InlineData(12)]
     public void The_store_does_what_a_dictionary_does(int seed)
     {
-        var dumb = new MemoryRecords(FewRequests.KeptRequests);
+        var model = new MemoryRecords(FewRequests.ReplyRetentionEntries);
         using var folder = new Folder();
         using var store = StateStore.Open(folder.Path, FewRequests);
-        foreach (var entry in RandomLog.Of(seed, 300))
+        foreach (var entry in RandomLog.Generate(seed, 300))
         {
             var reply = store.ApplyBatch([entry]).Replies[0];
             if (entry.Kind == EntryKind.Command)
             {
-                Assert.Equal(dumb.Apply(Pryvd.Commands.EntryCommand.Decode(entry.Index, entry.Data.Span)), reply);
+                Assert.Equal(model.Apply(Pryvd.Commands.EntryCommand.Decode(entry.Index, entry.Data.Span)), reply);
             }
         }
 
@@ -134,8 +134,8 @@ public sealed class DeterminismTests
         store.Flush();
         store.ApplyBatch([]);
         var view = store.Read();
-        Assert.Equal(dumb.Events, view.EventsAfter(Pryvd.Model.EventPosition.Zero, "", 1_000).Events);
-        Assert.Equal(dumb.State.Vars.All(), view.State.Vars.All());
-        Assert.Equal(dumb.State.Nodes.Living, view.State.Nodes.Living);
+        Assert.Equal(model.Events, view.EventsAfter(Pryvd.Model.EventPosition.Zero, "", 1_000).Events);
+        Assert.Equal(model.State.Vars.All(), view.State.Vars.All());
+        Assert.Equal(model.State.Nodes.Active, view.State.Nodes.Active);
     }
 }

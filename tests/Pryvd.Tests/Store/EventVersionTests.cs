@@ -42,7 +42,7 @@ public sealed class EventVersionTests : IDisposable
     }
 
     [Fact]
-    public void Values_that_the_history_has_forgotten_are_given_by_their_version()
+    public void Values_pruned_from_the_history_are_shown_as_their_version()
     {
         Apply(Make.Set("cluster", "pryvd.history.max_versions", "2"));
         for (var i = 1; i <= 4; i++)
@@ -57,7 +57,7 @@ public sealed class EventVersionTests : IDisposable
     }
 
     [Fact]
-    public void A_variable_that_came_back_does_not_lend_its_values_to_the_events_of_the_one_before()
+    public void Events_of_a_deleted_variable_do_not_show_the_values_of_a_recreated_one()
     {
         Apply(Make.Set("cluster", "k", "\"first\""));
         Apply(Make.Delete("cluster", "k"));
@@ -73,7 +73,7 @@ public sealed class EventVersionTests : IDisposable
     }
 
     [Fact]
-    public void The_view_for_people_shows_them_too()
+    public void The_event_list_view_shows_the_values_too()
     {
         Apply(Make.Set("group/g", "k", "1"));
         Apply(Make.Set("group/g", "k", "2"));

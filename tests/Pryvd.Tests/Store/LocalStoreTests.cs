@@ -10,7 +10,7 @@ public sealed class LocalStoreTests : IDisposable
     public void Dispose() => folder.Dispose();
 
     [Fact]
-    public void What_was_put_is_there_after_opening_again()
+    public void Values_survive_reopening()
     {
         using (var store = LocalStore.Open(folder.File("local.db")))
         {
@@ -28,7 +28,7 @@ public sealed class LocalStoreTests : IDisposable
     }
 
     [Fact]
-    public void Only_root_can_read_what_lies_in_it_and_beside_it()
+    public void Only_the_owner_can_read_the_database_and_its_WAL()
     {
         using var store = LocalStore.Open(folder.File("local.db"));
         store.Put("secret", new byte[] { 1 });
@@ -38,14 +38,14 @@ public sealed class LocalStoreTests : IDisposable
     }
 
     [Fact]
-    public void A_value_beyond_the_bound_is_refused()
+    public void A_value_over_the_limit_is_refused()
     {
         using var store = LocalStore.Open(folder.File("local.db"));
         Assert.Throws<ArgumentException>(() => store.Put("big", new byte[LocalStore.MaxValueBytes + 1]));
     }
 
     [Fact]
-    public void Another_file_is_not_taken_for_it()
+    public void A_file_of_another_kind_is_refused()
     {
         using (var state = StateStore.Open(folder.Path))
         {

@@ -11,15 +11,15 @@ public sealed class MultisetHashTests
 {
     [Fact]
     public void The_order_does_not_matter_and_what_is_removed_leaves_no_trace() =>
-        Prop.ForAll(ArbMap.Default.ArbFor<int[]>(), ArbMap.Default.ArbFor<int[]>(), (kept, gone) =>
+        Prop.ForAll(ArbMap.Default.ArbFor<int[]>(), ArbMap.Default.ArbFor<int[]>(), (remaining, removed) =>
         {
-            var direct = kept.Order().Aggregate(default(MultisetHash), (sum, item) => sum.Add(Hash(item)));
-            var detour = gone.Concat(kept).Aggregate(default(MultisetHash), (sum, item) => sum.Add(Hash(item)));
-            Assert.Equal(direct, gone.Aggregate(detour, (sum, item) => sum.Remove(Hash(item))));
+            var direct = remaining.Order().Aggregate(default(MultisetHash), (sum, item) => sum.Add(Hash(item)));
+            var detour = removed.Concat(remaining).Aggregate(default(MultisetHash), (sum, item) => sum.Add(Hash(item)));
+            Assert.Equal(direct, removed.Aggregate(detour, (sum, item) => sum.Remove(Hash(item))));
         }).QuickCheckThrowOnFailure();
 
     [Fact]
-    public void It_counts_how_often_and_goes_on_after_its_end()
+    public void The_hash_counts_duplicates_and_wraps_around()
     {
         Assert.Equal(default, default(MultisetHash).Add(UInt128.MaxValue).Add(1));
         Assert.Equal(default(MultisetHash).Add(UInt128.MaxValue), default(MultisetHash).Remove(1));
@@ -27,7 +27,7 @@ public sealed class MultisetHashTests
     }
 
     [Fact]
-    public void It_is_read_back_from_its_digits()
+    public void The_hash_is_parsed_back_from_its_hex_digits()
     {
         var sum = default(MultisetHash).Add(Hash(1)).Add(Hash(2));
         Assert.True(MultisetHash.TryParse(sum.ToString(), out var read));
@@ -48,5 +48,5 @@ public sealed class MultisetHashTests
 
     private static UInt128 Hash(int item) => Row(Tables.Events, "k", $"{item}");
 
-    private static UInt128 Row(Table table, string key, string value) => RowHash.Of(table, Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value));
+    private static UInt128 Row(Table table, string key, string value) => RowHash.Compute(table, Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value));
 }

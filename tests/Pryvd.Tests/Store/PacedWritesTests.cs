@@ -6,7 +6,7 @@ namespace Pryvd.Tests.Store;
 public sealed class PacedWritesTests
 {
     [Fact]
-    public void What_SQLite_writes_passes_here_on_its_way_to_the_disk()
+    public void Writes_of_SQLite_go_through_the_pacing_layer()
     {
         using var folder = new Folder();
         var before = PacedWrites.Steps;

@@ -13,7 +13,7 @@ public sealed class PendingRowsTests
         Gen.Zip(Gen.Elements("a", "ab", "b", "é"), Gen.Elements(true, false, false)).ArrayOf().ToArbitrary();
 
     [Fact]
-    public void The_disk_has_what_was_last_said_of_each_key() => Prop.ForAll(Changes, Changes, (first, second) =>
+    public void The_disk_has_the_last_change_of_each_key() => Prop.ForAll(Changes, Changes, (first, second) =>
     {
         var (disk, wanted) = (new Dictionary<string, string>(), new Dictionary<string, string>());
         foreach (var batch in new[] { first, second })
@@ -47,7 +47,7 @@ public sealed class PendingRowsTests
 
     private static void Write(PendingRows rows, Dictionary<string, string> disk)
     {
-        foreach (var (bytes, row) in rows.Of(Tables.Vars))
+        foreach (var (bytes, row) in rows.ForTable(Tables.Vars))
         {
             var key = Encoding.UTF8.GetString(bytes);
             Assert.False(row.IsNew && disk.ContainsKey(key), "the disk has a row that is said to be new");

@@ -8,7 +8,7 @@ namespace Pryvd.Tests.Store;
 /// <summary>Generates a log with every kind of command from one seed. Many of the commands are refused when applied.</summary>
 internal static class RandomLog
 {
-    public static List<Entry> Of(int seed, int length)
+    public static List<Entry> Generate(int seed, int length)
     {
         var random = new Random(seed);
         var log = new List<Entry> { Make.Entry(1, Make.Bootstrap()) };
@@ -90,14 +90,14 @@ internal static class RandomLog
     private static CommandEnvelope Running(Random random, string node, string nodeId)
     {
         var component = "c" + random.Next(2);
-        var spec = MakeRunning.Spec(component, random.Next(1, 4), new PortSpec("http", null)) with { Priority = random.Next(3) };
+        var spec = ComponentCommandBuilder.Spec(component, random.Next(1, 4), new PortSpec("http", null)) with { Priority = random.Next(3) };
         return random.Next(8) switch
         {
-            < 2 => MakeRunning.Put(spec, random.Next(3) == 0 ? random.Next(3) : null),
-            2 => MakeRunning.Change(component, stopped: random.Next(3) == 0, restartAll: random.Next(2) == 0),
-            3 => random.Next(4) == 0 ? MakeRunning.Delete(component) : MakeRunning.Grace(random.Next(2) == 0 ? "id1" : node, random.Next(3) * 1_000),
-            4 => MakeRunning.Status("id1", new StatusRecord { Component = component, Ordinal = random.Next(3), Generation = random.Next(600), State = "healthy" }),
-            _ => MakeRunning.Decide([.. Enumerable.Range(0, 200).Select(_ => Decision(random, component, random.Next(2) == 0 ? "id1" : nodeId))]),
+            < 2 => ComponentCommandBuilder.Put(spec, random.Next(3) == 0 ? random.Next(3) : null),
+            2 => ComponentCommandBuilder.Change(component, stopped: random.Next(3) == 0, restartAll: random.Next(2) == 0),
+            3 => random.Next(4) == 0 ? ComponentCommandBuilder.Delete(component) : ComponentCommandBuilder.Grace(random.Next(2) == 0 ? "id1" : node, random.Next(3) * 1_000),
+            4 => ComponentCommandBuilder.Status("id1", new StatusRecord { Component = component, Ordinal = random.Next(3), Generation = random.Next(600), State = "healthy" }),
+            _ => ComponentCommandBuilder.Decide([.. Enumerable.Range(0, 200).Select(_ => Decision(random, component, random.Next(2) == 0 ? "id1" : nodeId))]),
         };
     }
 

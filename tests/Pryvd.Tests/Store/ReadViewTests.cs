@@ -38,23 +38,23 @@ public sealed class ReadViewTests : IDisposable
     [Fact]
     public void Following_events_page_by_page_has_no_gap_and_no_repeat()
     {
-        var seen = new List<Event>();
+        var collected = new List<Event>();
         var position = EventPosition.Zero;
         for (var i = 0; i < 40; i++)
         {
             Set("cluster", "k" + (i % 3), i.ToString());
             var page = store.Read().EventsAfter(position, "", i % 4);
-            seen.AddRange(page.Events);
+            collected.AddRange(page.Events);
             position = page.Next;
         }
 
-        seen.AddRange(store.Read().EventsAfter(position, "", 1_000).Events);
-        Assert.Equal(store.Read().EventsAfter(EventPosition.Zero, "", 1_000).Events, seen);
-        Assert.Equal(seen.Select(item => item.Position), seen.Select(item => item.Position).Order().Distinct());
+        collected.AddRange(store.Read().EventsAfter(position, "", 1_000).Events);
+        Assert.Equal(store.Read().EventsAfter(EventPosition.Zero, "", 1_000).Events, collected);
+        Assert.Equal(collected.Select(item => item.Position), collected.Select(item => item.Position).Order().Distinct());
     }
 
     [Fact]
-    public void Events_are_found_by_the_beginning_of_their_subject()
+    public void Events_are_found_by_subject_prefix()
     {
         Set("cluster", "a", "1");
         Set("node/n1", "a", "2");
@@ -65,7 +65,7 @@ public sealed class ReadViewTests : IDisposable
     }
 
     [Fact]
-    public void Whoever_goes_on_from_before_the_oldest_event_is_told_of_the_gap()
+    public void Resuming_from_before_the_oldest_event_reports_a_gap()
     {
         var start = store.Read().Now;
         Assert.False(store.Read().HasGapAfter(EventPosition.Zero));
@@ -90,22 +90,22 @@ public sealed class ReadViewTests : IDisposable
 
         Set("cluster", "other", "1");
         var view = store.Read();
-        var seen = new List<ExtraVar>();
+        var collected = new List<ExtraVar>();
         var token = "";
         do
         {
             var page = view.Vars(null, "app.", token, 4);
-            seen.AddRange(page.Vars);
+            collected.AddRange(page.Vars);
             token = page.NextToken;
         }
         while (token.Length > 0);
 
-        Assert.Equal(view.State.Vars.All().Where(item => item.Name.Key != "other"), seen);
-        Assert.Equal(12, view.Vars(VarScope.OfNode("n1"), "", "", 100).Vars.Count);
+        Assert.Equal(view.State.Vars.All().Where(item => item.Name.Key != "other"), collected);
+        Assert.Equal(12, view.Vars(VarScope.ForNode("n1"), "", "", 100).Vars.Count);
     }
 
     [Fact]
-    public void What_a_node_went_through_is_kept()
+    public void The_state_history_of_a_node_is_kept()
     {
         Apply(Make.State("n1", "ready", "unreachable"));
         Apply(Make.State("n1", "unreachable", "dead"));

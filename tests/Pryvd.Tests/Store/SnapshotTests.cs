@@ -20,7 +20,7 @@ public sealed class SnapshotTests : IDisposable
     }
 
     [Fact]
-    public void A_snapshot_says_what_it_is()
+    public void A_snapshot_contains_its_metadata()
     {
         using var store = Filled(source, 50);
         var info = store.SaveSnapshot(target.File("s.db"), CancellationToken.None);
@@ -31,7 +31,7 @@ public sealed class SnapshotTests : IDisposable
     }
 
     [Fact]
-    public void A_snapshot_is_of_one_index_while_writes_go_on()
+    public void A_snapshot_is_consistent_during_concurrent_writes()
     {
         using var store = Filled(source, 1);
         using var stop = new CancellationTokenSource();
@@ -57,7 +57,7 @@ public sealed class SnapshotTests : IDisposable
     }
 
     [Fact]
-    public void An_installed_snapshot_is_the_state_and_goes_on_from_there()
+    public void An_installed_snapshot_replaces_the_state_and_later_entries_apply_to_it()
     {
         using var store = Filled(source, 200);
         store.SaveSnapshot(target.File("received"), CancellationToken.None);
@@ -83,32 +83,32 @@ public sealed class SnapshotTests : IDisposable
         var stops = new List<(InstallStep Step, Folder Left)>();
         var options = new StoreOptions { AfterStep = step => stops.Add((step, target.Copy())) };
         using var other = StateStore.Open(target.Path, options);
-        other.ApplyBatch(RandomLog.Of(5, 20));
+        other.ApplyBatch(RandomLog.Generate(5, 20));
         var old = other.Digest;
         other.InstallSnapshot(target.File("received"));
 
         Assert.Equal(Enum.GetValues<InstallStep>(), stops.Select(stop => stop.Step));
-        foreach (var (step, left) in stops)
+        foreach (var (step, crashed) in stops)
         {
-            using (left)
-            using (var again = StateStore.Open(left.Path))
+            using (crashed)
+            using (var again = StateStore.Open(crashed.Path))
             {
                 Assert.Equal(step < InstallStep.Switched ? old : store.Digest, again.Digest);
                 Assert.Equal(again.Digest, again.RecomputeDigest());
-                Assert.Single(Directory.GetFiles(left.Path, "state-*.db"));
+                Assert.Single(Directory.GetFiles(crashed.Path, "state-*.db"));
             }
         }
     }
 
     [Fact]
-    public void A_read_during_which_a_snapshot_takes_the_states_place_is_of_the_new_one()
+    public void A_read_that_overlaps_a_snapshot_install_sees_the_new_state()
     {
         using var store = Filled(source, 100);
         store.SaveSnapshot(target.File("received"), CancellationToken.None);
         using var other = StateStore.Open(target.Path);
-        other.ApplyBatch(RandomLog.Of(5, 20));
+        other.ApplyBatch(RandomLog.Generate(5, 20));
         var reads = 0;
-        var seen = other.ReadRows(database =>
+        var observed = other.ReadRows(database =>
         {
             if (reads++ == 0)
             {
@@ -117,28 +117,28 @@ public sealed class SnapshotTests : IDisposable
 
             return Applied(database);
         });
-        Assert.Equal(100, seen);
+        Assert.Equal(100, observed);
         Assert.Equal(100, other.ReadRows(Applied));
 
         static long Applied(Database database) => database.ReadNumber("SELECT log_index FROM applied");
     }
 
     [Fact]
-    public void The_old_state_is_whole_for_its_readers_until_the_new_one_is_there()
+    public void The_old_state_stays_readable_until_the_new_one_is_installed()
     {
         using var store = Filled(source, 100);
         store.SaveSnapshot(target.File("received"), CancellationToken.None);
         ReadView? view = null;
-        var seen = -1;
-        var options = new StoreOptions { PendingTime = TimeSpan.FromDays(1), AfterStep = Look };
+        var observed = -1;
+        var options = new StoreOptions { MaxWriteDelay = TimeSpan.FromDays(1), AfterStep = CountHistory };
         using var other = StateStore.Open(target.Path, options);
         other.ApplyBatch([Make.Entry(1, Make.Bootstrap()), .. Enumerable.Range(2, 3).Select(index => Make.Entry(index, Make.Set("cluster", "k", $"{index}")))]);
         view = other.Read();
         other.InstallSnapshot(target.File("received"));
-        Assert.Equal(3, seen);
+        Assert.Equal(3, observed);
 
-        void Look(InstallStep step) =>
-            seen = step == InstallStep.Closed ? view!.VarHistory(new VarName(VarScope.Cluster, "k")).Count : seen;
+        void CountHistory(InstallStep step) =>
+            observed = step == InstallStep.Closed ? view!.VarHistory(new VarName(VarScope.Cluster, "k")).Count : observed;
     }
 
     [Fact]
@@ -148,14 +148,14 @@ public sealed class SnapshotTests : IDisposable
         using var other = StateStore.Open(target.Path);
         var path = target.File("received");
         store.SaveSnapshot(path, CancellationToken.None);
-        var whole = File.ReadAllBytes(path);
+        var original = File.ReadAllBytes(path);
         var random = new Random(3);
         for (var i = 0; i < 60; i++)
         {
-            var bad = whole.ToArray();
+            var bad = original.ToArray();
             bad[random.Next(100, bad.Length)] ^= (byte)random.Next(1, 256);
-            File.WriteAllBytes(path, i % 3 == 0 ? whole[..random.Next(whole.Length)] : bad);
-            if (Refusal(other, path) is null)
+            File.WriteAllBytes(path, i % 3 == 0 ? original[..random.Next(original.Length)] : bad);
+            if (TryInstall(other, path) is null)
             {
                 // The changed byte was in the unused space of a page, so the rows are unchanged.
                 Assert.Equal(store.Digest, other.RecomputeDigest());
@@ -167,7 +167,7 @@ public sealed class SnapshotTests : IDisposable
     }
 
     [Fact]
-    public void A_snapshot_that_would_take_back_what_is_applied_is_refused()
+    public void A_snapshot_that_would_roll_back_applied_entries_is_refused()
     {
         using var store = Filled(source, 30);
         store.SaveSnapshot(target.File("s.db"), CancellationToken.None);
@@ -176,7 +176,7 @@ public sealed class SnapshotTests : IDisposable
     }
 
     [Fact]
-    public void What_is_no_snapshot_is_said_to_be_none()
+    public void A_file_that_is_not_a_snapshot_is_refused()
     {
         File.WriteAllText(target.File("text"), new string('x', 5_000));
         Assert.Throws<SnapshotException>(() => StateStore.InspectSnapshot(target.File("text")));
@@ -184,7 +184,7 @@ public sealed class SnapshotTests : IDisposable
     }
 
     [Fact]
-    public void A_snapshot_called_off_leaves_no_file()
+    public void A_cancelled_snapshot_leaves_no_file()
     {
         using var store = Filled(source, 30);
         Assert.ThrowsAny<OperationCanceledException>(() => store.SaveSnapshot(target.File("s.db"), new CancellationToken(true)));
@@ -194,20 +194,20 @@ public sealed class SnapshotTests : IDisposable
     private static StateStore Filled(Folder folder, int entries)
     {
         var store = StateStore.Open(folder.Path);
-        store.ApplyBatch(RandomLog.Of(9, entries));
+        store.ApplyBatch(RandomLog.Generate(9, entries));
         return store;
     }
 
-    private static SnapshotException? Refusal(StateStore store, string path)
+    private static SnapshotException? TryInstall(StateStore store, string path)
     {
         try
         {
             store.InstallSnapshot(path);
             return null;
         }
-        catch (SnapshotException refusal)
+        catch (SnapshotException rejection)
         {
-            return refusal;
+            return rejection;
         }
     }
 }

@@ -15,7 +15,7 @@ public sealed class StateStoreTests : IDisposable
     public void Dispose() => folder.Dispose();
 
     [Fact]
-    public void What_was_applied_is_there_after_opening_again()
+    public void Applied_entries_survive_reopening()
     {
         using (var store = StateStore.Open(folder.Path))
         {
@@ -26,22 +26,22 @@ public sealed class StateStoreTests : IDisposable
         var view = again.Read();
         Assert.Equal(new LogIndex(2), view.Position.Index);
         Assert.Equal("demo", view.State.Cluster!.Name);
-        Assert.Equal("80", view.State.Vars.Find(new VarName(VarScope.OfNode("n1"), "port"))!.Json);
+        Assert.Equal("80", view.State.Vars.Find(new VarName(VarScope.ForNode("n1"), "port"))!.Json);
         Assert.Equal(Make.StartMs, view.State.TimeMs);
     }
 
     [Fact]
-    public void Who_waits_for_what_runs_is_not_woken_by_variables()
+    public void A_waiter_for_running_state_is_not_woken_by_variable_changes()
     {
         using var store = StateStore.Open(folder.Path);
         store.ApplyBatch([Make.Entry(1, Make.Bootstrap())]);
-        var moved = store.RunningMoved;
+        var moved = store.WorkloadChanged;
         store.ApplyBatch([Make.Entry(2, Make.Set("cluster", "port", "80"))]);
         Assert.False(moved.IsCompleted);
 
         store.ApplyBatch([Make.Entry(3, Make.State("n1", "ready", "unreachable"))]);
         Assert.True(moved.IsCompleted);
-        moved = store.RunningMoved;
+        moved = store.WorkloadChanged;
         store.Dispose();
         Assert.True(moved.IsCompleted);
     }
@@ -63,24 +63,24 @@ public sealed class StateStoreTests : IDisposable
     }
 
     [Fact]
-    public void The_configuration_that_the_log_began_with_holds_until_an_entry_changes_it()
+    public void The_initial_configuration_stays_until_an_entry_changes_it()
     {
         using (var store = StateStore.Open(folder.Path))
         {
-            store.BeginWith(new byte[] { 1 });
-            store.BeginWith(new byte[] { 2 });
+            store.SetInitialConfiguration(new byte[] { 1 });
+            store.SetInitialConfiguration(new byte[] { 2 });
             store.ApplyBatch([Make.Entry(1, Make.Bootstrap())]);
         }
 
         using var again = StateStore.Open(folder.Path);
         Assert.Equal([1], again.Configuration.ToArray());
         again.ApplyBatch([new Entry(new LogIndex(2), new Term(1), EntryKind.Configuration, new byte[] { 3 })]);
-        again.BeginWith(new byte[] { 4 });
+        again.SetInitialConfiguration(new byte[] { 4 });
         Assert.Equal([3], again.Configuration.ToArray());
     }
 
     [Fact]
-    public void What_a_crash_left_of_making_the_first_database_is_made_anew()
+    public void A_crash_while_creating_the_first_database_is_cleaned_up()
     {
         File.WriteAllText(folder.File("state-new.tmp"), "half");
         File.WriteAllText(folder.File("CURRENT.tmp"), "half");
@@ -90,7 +90,7 @@ public sealed class StateStoreTests : IDisposable
     }
 
     [Fact]
-    public void What_people_have_copied_beside_the_state_stays_and_what_a_crash_left_goes()
+    public void Copies_made_by_operators_stay_and_leftovers_of_a_crash_are_deleted()
     {
         StateStore.Open(folder.Path).Dispose();
         var copies = new[] { "state-0.db.bak", "state-0.db-old" }.Select(folder.File).ToList();
@@ -120,7 +120,7 @@ public sealed class StateStoreTests : IDisposable
 
         Assert.Equal(2, result.Replies.Count);
         Assert.Equal(new NewerCommand(new LogIndex(3), CommandVersions.Known + 1), result.Stopped);
-        Assert.Contains("newer version", result.Stopped!.Told(store.Read().State));
+        Assert.Contains("newer version", result.Stopped!.Describe(store.Read().State));
         Assert.Equal(new LogIndex(2), store.Applied);
         Assert.Equal(store.Digest, store.RecomputeDigest());
     }
@@ -145,12 +145,12 @@ public sealed class StateStoreTests : IDisposable
             newer.ExecuteNonQuery();
         }
 
-        var refusal = Assert.Throws<StoreException>(() => StateStore.Open(folder.Path)).Message;
-        Assert.Contains("install pryvd 9.9.9", refusal, StringComparison.Ordinal);
+        var error = Assert.Throws<StoreException>(() => StateStore.Open(folder.Path)).Message;
+        Assert.Contains("install pryvd 9.9.9", error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Bytes_that_are_no_command_are_answered_alike_everywhere()
+    public void Malformed_commands_get_the_same_reply_on_all_nodes()
     {
         using var other = new Folder();
         using var one = StateStore.Open(folder.Path);
@@ -175,7 +175,7 @@ public sealed class StateStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Who_waits_for_an_index_wakes_when_it_is_applied()
+    public async Task A_waiter_wakes_when_its_index_is_applied()
     {
         using var store = StateStore.Open(folder.Path);
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(20));
@@ -187,7 +187,7 @@ public sealed class StateStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Who_waits_learns_that_the_store_is_gone()
+    public async Task A_waiter_fails_when_the_store_is_closed()
     {
         var store = StateStore.Open(folder.Path);
         var waiting = store.WaitAppliedAsync(new LogIndex(1), CancellationToken.None);

@@ -11,7 +11,7 @@ namespace Pryvd.Tests.Store;
 public sealed class WriteBehindTests : IDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);
-    private static readonly StoreOptions Slow = new() { KeptRequests = 40, PendingTime = TimeSpan.FromDays(1) };
+    private static readonly StoreOptions Slow = new() { ReplyRetentionEntries = 40, MaxWriteDelay = TimeSpan.FromDays(1) };
 
     private readonly Folder folder = new();
 
@@ -21,9 +21,9 @@ public sealed class WriteBehindTests : IDisposable
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void A_crash_at_any_step_is_made_good_by_the_log(int seed)
+    public void The_log_repairs_a_crash_at_any_step(int seed)
     {
-        var log = RandomLog.Of(seed, 300);
+        var log = RandomLog.Generate(seed, 300);
         var random = new Random(seed);
         var crashes = 0;
         var options = Slow with
@@ -50,35 +50,35 @@ public sealed class WriteBehindTests : IDisposable
 
         store.Checkpoint();
         Assert.InRange(crashes, 10, int.MaxValue);
-        Assert.Equal(Whole(log), store.Digest);
+        Assert.Equal(ExpectedDigest(log), store.Digest);
         Assert.Equal(store.Digest, store.RecomputeDigest());
     }
 
     [Theory]
     [InlineData(4)]
     [InlineData(5)]
-    public void Flushes_at_any_place_change_no_row_and_no_reply(int seed)
+    public void Flushes_at_any_point_change_no_row_and_no_reply(int seed)
     {
-        var log = RandomLog.Of(seed, 400);
+        var log = RandomLog.Generate(seed, 400);
         using var once = new Folder();
-        using var whole = StateStore.Open(once.Path, Slow);
+        using var unflushed = StateStore.Open(once.Path, Slow);
         using var store = StateStore.Open(folder.Path, Slow);
         var random = new Random(seed);
         foreach (var entry in log)
         {
-            Assert.Equal(whole.ApplyBatch([entry]).Replies, store.ApplyBatch([entry]).Replies);
+            Assert.Equal(unflushed.ApplyBatch([entry]).Replies, store.ApplyBatch([entry]).Replies);
             if (random.Next(4) == 0)
             {
                 store.Flush();
             }
         }
 
-        Assert.Equal(whole.Digest, store.Digest);
+        Assert.Equal(unflushed.Digest, store.Digest);
         Assert.Equal(store.Digest, store.RecomputeDigest());
     }
 
     [Fact]
-    public void What_waits_for_the_disk_is_read_all_the_same()
+    public void Pending_rows_can_be_read()
     {
         var written = 0;
         using var store = Filled(Slow with { AfterWrite = _ => written++ });
@@ -93,10 +93,10 @@ public sealed class WriteBehindTests : IDisposable
     }
 
     [Fact]
-    public void Events_on_disk_and_in_memory_are_one_row_of_events()
+    public void Events_on_disk_and_in_memory_form_one_sequence()
     {
         using var store = Filled(Slow);
-        var seen = new List<Event>();
+        var collected = new List<Event>();
         for (var index = 5; index < 60; index++)
         {
             store.ApplyBatch([Make.Entry(index, Make.Set("cluster", "k", $"{index}"))]);
@@ -106,17 +106,17 @@ public sealed class WriteBehindTests : IDisposable
             }
 
             var view = store.Read();
-            seen.AddRange(view.EventsAfter(seen.Count == 0 ? EventPosition.Zero : seen[^1].Position, "", index % 3).Events);
+            collected.AddRange(view.EventsAfter(collected.Count == 0 ? EventPosition.Zero : collected[^1].Position, "", index % 3).Events);
             Assert.Equal(index + 1, view.NewestEvents("", 1_000).Events.Count);
         }
 
-        seen.AddRange(store.Read().EventsAfter(seen[^1].Position, "", 1_000).Events);
-        Assert.Equal(store.Read().EventsAfter(EventPosition.Zero, "", 1_000).Events, seen);
-        Assert.Equal([1, .. Enumerable.Range(1, 59)], seen.Select(item => (int)item.Position.Index.Value));
+        collected.AddRange(store.Read().EventsAfter(collected[^1].Position, "", 1_000).Events);
+        Assert.Equal(store.Read().EventsAfter(EventPosition.Zero, "", 1_000).Events, collected);
+        Assert.Equal([1, .. Enumerable.Range(1, 59)], collected.Select(item => (int)item.Position.Index.Value));
     }
 
     [Fact]
-    public void A_page_that_ends_within_an_entry_is_gone_on_from_when_the_entry_is_on_disk()
+    public void A_page_that_ends_within_an_entry_can_be_resumed_after_a_flush()
     {
         using var store = StateStore.Open(folder.Path, Slow);
         store.ApplyBatch([Make.Entry(1, Make.Bootstrap())]);
@@ -147,14 +147,14 @@ public sealed class WriteBehindTests : IDisposable
     }
 
     [Fact]
-    public async Task Whoever_applies_waits_while_the_disk_is_too_far_behind()
+    public async Task Applying_blocks_while_the_disk_is_too_far_behind()
     {
         using var written = new SemaphoreSlim(0);
-        using var begun = new SemaphoreSlim(0);
-        var options = Slow with { PendingBytes = 1, AfterWrite = HoldUp };
+        using var started = new SemaphoreSlim(0);
+        var options = Slow with { MaxPendingBytes = 1, AfterWrite = BlockWrite };
         using var store = StateStore.Open(folder.Path, options);
         store.ApplyBatch([Make.Entry(1, Make.Bootstrap())]);
-        Assert.True(await begun.WaitAsync(Deadline));
+        Assert.True(await started.WaitAsync(Deadline));
         var applying = Task.Run(() =>
         {
             for (var index = 2; index < 6; index++)
@@ -170,18 +170,18 @@ public sealed class WriteBehindTests : IDisposable
         await applying.WaitAsync(Deadline);
         Assert.Equal(new LogIndex(5), store.Digest.Index);
 
-        void HoldUp(WriteStep step)
+        void BlockWrite(WriteStep step)
         {
-            if (step == WriteStep.Begun)
+            if (step == WriteStep.Started)
             {
-                begun.Release();
+                started.Release();
                 written.Wait(Deadline);
             }
         }
     }
 
     [Fact]
-    public async Task Rows_that_cannot_be_written_end_the_store()
+    public async Task A_failed_write_fails_the_store()
     {
         using var store = Filled(Slow with { AfterWrite = _ => throw new IOException("the disk is gone") });
         Assert.Contains("the disk is gone", Assert.Throws<StoreException>(store.Flush).Message);
@@ -194,7 +194,7 @@ public sealed class WriteBehindTests : IDisposable
     public void Rows_do_not_wait_for_ever()
     {
         using var committed = new ManualResetEventSlim();
-        using var store = Filled(new StoreOptions { PendingTime = TimeSpan.FromMilliseconds(1), AfterWrite = step => Tell(committed, step) });
+        using var store = Filled(new StoreOptions { MaxWriteDelay = TimeSpan.FromMilliseconds(1), AfterWrite = step => SignalOnCommit(committed, step) });
         Assert.True(committed.Wait(Deadline));
     }
 
@@ -202,41 +202,41 @@ public sealed class WriteBehindTests : IDisposable
     public void Rows_do_not_wait_for_others_when_none_come()
     {
         using var committed = new ManualResetEventSlim();
-        using var store = Filled(new StoreOptions { PendingTime = Deadline + TimeSpan.FromSeconds(1), AfterWrite = step => Tell(committed, step) });
+        using var store = Filled(new StoreOptions { MaxWriteDelay = Deadline + TimeSpan.FromSeconds(1), AfterWrite = step => SignalOnCommit(committed, step) });
         Assert.True(committed.Wait(Deadline));
     }
 
     [Fact]
-    public async Task Nobody_waits_for_rows_that_were_given_up()
+    public async Task A_flush_does_not_wait_for_abandoned_rows()
     {
-        using var begun = new ManualResetEventSlim();
+        using var started = new ManualResetEventSlim();
         using var written = new ManualResetEventSlim();
-        var pending = new WriteBehind(LogIndex.Zero, Slow, _ => { begun.Set(); return written.Wait(Deadline); }, failure => throw failure);
+        var pending = new WriteBehind(LogIndex.Zero, Slow, _ => { started.Set(); return written.Wait(Deadline); }, failure => throw failure);
         pending.Add(null, At(1));
-        var underWay = Task.Run(() => pending.Flush(isPatient: true));
-        Assert.True(begun.Wait(Deadline));
+        var inProgress = Task.Run(() => pending.Flush(waitIfDiskFull: true));
+        Assert.True(started.Wait(Deadline));
         pending.Add(null, At(2));
-        var waiting = Task.Run(() => pending.Flush(isPatient: true));
-        var givingUp = Task.Run(pending.Abandon);
+        var waiting = Task.Run(() => pending.Flush(waitIfDiskFull: true));
+        var abandoning = Task.Run(pending.Abandon);
         await waiting.WaitAsync(Deadline);
 
         written.Set();
-        await givingUp.WaitAsync(Deadline);
-        await underWay.WaitAsync(Deadline);
-        await Task.Run(() => pending.Flush(isPatient: true)).WaitAsync(Deadline);
+        await abandoning.WaitAsync(Deadline);
+        await inProgress.WaitAsync(Deadline);
+        await Task.Run(() => pending.Flush(waitIfDiskFull: true)).WaitAsync(Deadline);
     }
 
     /// <summary>The log still has all these entries, so the node does not need to stop.</summary>
     [Fact]
-    public async Task Rows_wait_while_the_disk_is_full_and_are_written_when_there_is_room()
+    public async Task Rows_wait_while_the_disk_is_full_and_are_written_when_space_is_freed()
     {
         var (isFull, written) = (true, new List<long>());
-        using var pending = new WriteBehind(LogIndex.Zero, new StoreOptions { PendingBytes = 1 }, Write, failure => throw failure);
+        using var pending = new WriteBehind(LogIndex.Zero, new StoreOptions { MaxPendingBytes = 1 }, Write, failure => throw failure);
         pending.Add(null, At(1));
-        await Task.Run(() => Assert.Throws<TimeoutException>(() => pending.Flush(isPatient: false))).WaitAsync(Deadline);
+        await Task.Run(() => Assert.Throws<TimeoutException>(() => pending.Flush(waitIfDiskFull: false))).WaitAsync(Deadline);
         Assert.False(pending.TryFlush());
         Volatile.Write(ref isFull, false);
-        await Task.Run(() => pending.Flush(isPatient: true)).WaitAsync(Deadline);
+        await Task.Run(() => pending.Flush(waitIfDiskFull: true)).WaitAsync(Deadline);
         Assert.Equal([1], written);
 
         bool Write(PendingRows rows)
@@ -253,18 +253,18 @@ public sealed class WriteBehindTests : IDisposable
     [Fact]
     public async Task A_node_stops_although_its_disk_is_full()
     {
-        var pending = new WriteBehind(LogIndex.Zero, new StoreOptions { PendingBytes = 1 }, _ => false, failure => throw failure);
+        var pending = new WriteBehind(LogIndex.Zero, new StoreOptions { MaxPendingBytes = 1 }, _ => false, failure => throw failure);
         pending.Add(null, At(1));
-        await Task.Run(() => Assert.Throws<TimeoutException>(() => pending.Flush(isPatient: false))).WaitAsync(Deadline);
+        await Task.Run(() => Assert.Throws<TimeoutException>(() => pending.Flush(waitIfDiskFull: false))).WaitAsync(Deadline);
         var applying = Task.Run(() => Enumerable.Range(2, 5).ToList().ForEach(index => pending.Add(null, At(index))));
-        pending.EndWaiting();
+        pending.StopWaitingForSpace();
         await applying.WaitAsync(Deadline);
         await Task.Run(pending.Dispose).WaitAsync(Deadline);
     }
 
     private static StoreProgress At(int index) => StoreProgress.None with { Position = new LogPosition(new LogIndex(index), new Term(1)) };
 
-    private static void Tell(ManualResetEventSlim committed, WriteStep step)
+    private static void SignalOnCommit(ManualResetEventSlim committed, WriteStep step)
     {
         if (step == WriteStep.Committed)
         {
@@ -276,11 +276,11 @@ public sealed class WriteBehindTests : IDisposable
     {
         using var again = StateStore.Open(crashed.Path, Slow);
         again.ApplyBatch(log[(int)again.Applied.Value..]);
-        Assert.Equal(Whole(log), again.Digest);
+        Assert.Equal(ExpectedDigest(log), again.Digest);
         Assert.Equal(again.Digest, again.RecomputeDigest());
     }
 
-    private static StateDigest Whole(List<Entry> log)
+    private static StateDigest ExpectedDigest(List<Entry> log)
     {
         using var folder = new Folder();
         using var store = StateStore.Open(folder.Path, Slow);

@@ -15,7 +15,7 @@ public sealed partial class DashboardTests(WebNode web) : IClassFixture<WebNode>
 
         Assert.Contains("style.css", files.Keys);
         Assert.Contains("list.js", files.Keys);
-        Assert.All(files.Values, text => Assert.DoesNotMatch(Elsewhere(), text));
+        Assert.All(files.Values, text => Assert.DoesNotMatch(ExternalReference(), text));
         using var page = await web.Port.GetAsync("");
         Assert.Contains("default-src 'none'; script-src 'self'", Assert.Single(page.Headers.GetValues("Content-Security-Policy")), StringComparison.Ordinal);
         using var known = new HttpRequestMessage(HttpMethod.Get, "") { Headers = { { "If-None-Match", page.Headers.ETag!.Tag } } };
@@ -23,7 +23,7 @@ public sealed partial class DashboardTests(WebNode web) : IClassFixture<WebNode>
     }
 
     [Fact]
-    public async Task Every_call_of_the_page_reads_and_takes_what_it_is_given()
+    public async Task Every_API_call_of_the_page_is_read_only_and_has_valid_parameters()
     {
         var methods = JsonDocument.Parse(await web.Port.GetStringAsync("v1")).RootElement.GetProperty("methods").EnumerateArray()
             .ToDictionary(method => method.GetProperty("path").GetString()!["/v1/".Length..]);
@@ -52,7 +52,7 @@ public sealed partial class DashboardTests(WebNode web) : IClassFixture<WebNode>
             if (!files.ContainsKey(name))
             {
                 files[name] = await web.Port.GetStringAsync(name);
-                Named().Matches(files[name]).Select(match => match.Groups[1].Value).ToList().ForEach(open.Enqueue);
+                FileReference().Matches(files[name]).Select(match => match.Groups[1].Value).ToList().ForEach(open.Enqueue);
             }
         }
 
@@ -60,10 +60,10 @@ public sealed partial class DashboardTests(WebNode web) : IClassFixture<WebNode>
     }
 
     [GeneratedRegex("""(?:href="|src="|from '\./)([\w.]+\.\w+)""")]
-    private static partial Regex Named();
+    private static partial Regex FileReference();
 
     [GeneratedRegex("""(?:src|href)="(?:https?:)?//|url\(|@import""")]
-    private static partial Regex Elsewhere();
+    private static partial Regex ExternalReference();
 
     [GeneratedRegex(@"(?:get|stream|pages)\('(?<method>\w+/\w+)'(?:, (?:'\w+', )?(?:\{(?<query>[^}]*)\}|STALE))?")]
     private static partial Regex Calls();

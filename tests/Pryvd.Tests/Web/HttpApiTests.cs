@@ -16,9 +16,9 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
         var written = await PostAsync("Vars/SetVars", """{"vars":[{"key":"side","json":"1"}]}""");
         Assert.Equal(HttpStatusCode.OK, written.StatusCode);
 
-        Assert.Equal("1", (await web.Node.Vars.GetVarAsync(new Pryv.V1.GetVarRequest { Key = "side" }, Ask.InTime)).Var.Json);
+        Assert.Equal("1", (await web.Node.Vars.GetVarAsync(new Pryv.V1.GetVarRequest { Key = "side" }, TestCalls.WithDeadline)).Var.Json);
         Assert.Equal("1", (await GetAsync(web.Socket, "Vars/GetVar?key=side")).GetProperty("var").GetProperty("json").GetString());
-        Assert.Contains(web.Node.Log.Of(LogCategory.Audit), line => line.Contains("var/cluster/side by uid " + Libc.EffectiveUser(), StringComparison.Ordinal));
+        Assert.Contains(web.Node.Log.InCategory(LogCategory.Audit), line => line.Contains("var/cluster/side by uid " + Libc.EffectiveUser(), StringComparison.Ordinal));
     }
 
     [Fact]
@@ -44,7 +44,7 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
     [InlineData("v1/Events/ListEvents?limit=many", HttpStatusCode.BadRequest, "not a valid ListEventsRequest")]
     [InlineData("v1/Components/GetComponent?name=nothing", HttpStatusCode.NotFound, "There is no component 'nothing'")]
     [InlineData("v1/Events/WatchEvents?since=x", HttpStatusCode.BadRequest, "not a valid position")]
-    public async Task A_request_that_cannot_be_answered_is_told_why(string path, HttpStatusCode status, string reason)
+    public async Task An_invalid_request_gets_the_reason(string path, HttpStatusCode status, string reason)
     {
         await RefusedAsync(status, reason, web.Socket.GetAsync(path));
         await RefusedAsync(status, reason, web.Port.GetAsync(path));
@@ -55,11 +55,11 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
     [InlineData("[1]")]
     [InlineData("""{"vars":7}""")]
     [InlineData("""{"nothing":"known"}""")]
-    public async Task A_body_that_does_not_fit_is_told_why(string body) =>
+    public async Task An_invalid_body_gets_the_reason(string body) =>
         await RefusedAsync(HttpStatusCode.BadRequest, "not a valid SetVarsRequest", PostAsync("Vars/SetVars", body));
 
     [Fact]
-    public async Task A_body_that_is_too_large_is_refused_and_is_no_fault_of_the_daemon()
+    public async Task An_oversized_body_is_refused_and_not_logged_as_an_internal_error()
     {
         // Uses Expect: 100-continue, because otherwise the server may close the connection while the client is still sending.
         using var request = new HttpRequestMessage(HttpMethod.Post, "v1/Vars/SetVars") { Content = new StringContent(new string(' ', (8 << 20) + 1)), Headers = { ExpectContinue = true } };
@@ -75,17 +75,17 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
     [InlineData("Origin", "http://localhost:3000")]
     [InlineData("Sec-Fetch-Site", "cross-site")]
     [InlineData("Sec-Fetch-Site", "same-site")]
-    public async Task Pages_of_other_sites_and_foreign_names_are_not_obeyed(string header, string value)
+    public async Task Cross_site_requests_and_foreign_host_names_are_refused(string header, string value)
     {
-        foreach (var door in new[] { web.Socket, web.Port })
+        foreach (var client in new[] { web.Socket, web.Port })
         {
             using var request = new HttpRequestMessage(HttpMethod.Get, "v1/Cluster/GetStatus") { Headers = { { header, value } } };
-            await RefusedAsync(HttpStatusCode.Forbidden, "PERMISSION_DENIED", door.SendAsync(request));
+            await RefusedAsync(HttpStatusCode.Forbidden, "PERMISSION_DENIED", client.SendAsync(request));
         }
     }
 
     [Fact]
-    public async Task Our_own_page_is_obeyed_also_through_a_forwarded_port()
+    public async Task Same_origin_requests_are_accepted_through_a_forwarded_port()
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, "v1/Cluster/GetStatus")
         {
@@ -101,42 +101,42 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
         var own = new WebNode();
         await own.InitializeAsync();
         using var lines = new StreamReader(await own.Port.GetStreamAsync("v1/Events/WatchEvents?subject=var/"));
-        await own.Node.Vars.SetVarsAsync(Ask.Set("", "seen", "1"), Ask.InTime);
+        await own.Node.Vars.SetVarsAsync(TestCalls.Set("", "seen", "1"), TestCalls.WithDeadline);
         Assert.Equal("var/cluster/seen", Parse(await lines.ReadLineAsync()).GetProperty("subject").GetString());
 
         var last = lines.ReadLineAsync();
         await own.DisposeAsync();
 
-        Assert.Equal("UNAVAILABLE", Parse(await last.WaitAsync(Within.Patience)).GetProperty("error").GetProperty("code").GetString());
+        Assert.Equal("UNAVAILABLE", Parse(await last.WaitAsync(Within.DefaultTimeout)).GetProperty("error").GetProperty("code").GetString());
     }
 
     [Fact]
-    public async Task A_stream_without_news_shows_that_it_lives_if_it_is_asked_to()
+    public async Task An_idle_stream_sends_keep_alive_lines_on_request()
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, "v1/Events/WatchEvents?subject=var/") { Headers = { { "Pryvd-Pulse", "1" } } };
         using var reply = await web.Port.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         using var lines = new StreamReader(await reply.Content.ReadAsStreamAsync());
 
-        Assert.Equal("", await lines.ReadLineAsync().WaitAsync(Within.Patience));
-        await web.Node.Vars.SetVarsAsync(Ask.Set("", "pulse", "1"), Ask.InTime);
+        Assert.Equal("", await lines.ReadLineAsync().WaitAsync(Within.DefaultTimeout));
+        await web.Node.Vars.SetVarsAsync(TestCalls.Set("", "pulse", "1"), TestCalls.WithDeadline);
 
-        string? news;
-        while ((news = await lines.ReadLineAsync().WaitAsync(Within.Patience)) == "")
+        string? line;
+        while ((line = await lines.ReadLineAsync().WaitAsync(Within.DefaultTimeout)) == "")
         {
         }
 
-        Assert.Equal("var/cluster/pulse", Parse(news).GetProperty("subject").GetString());
+        Assert.Equal("var/cluster/pulse", Parse(line).GetProperty("subject").GetString());
     }
 
     [Fact]
-    public async Task A_reader_that_takes_nothing_is_cut_off()
+    public async Task A_client_that_stops_reading_is_disconnected()
     {
         var own = new WebNode { Limits = new WatchLimits(1, TimeSpan.FromSeconds(1)) };
         await own.InitializeAsync();
         var value = $"\"{new string('x', 200_000)}\"";
         foreach (var key in Enumerable.Range(0, 10))
         {
-            await own.Node.Vars.SetVarsAsync(Ask.Set("", $"k{key}", value), Ask.InTime);
+            await own.Node.Vars.SetVarsAsync(TestCalls.Set("", $"k{key}", value), TestCalls.WithDeadline);
         }
 
         await using var slow = await own.ConnectAsync();
@@ -177,7 +177,7 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
         Assert.NotEmpty(Parse(text).GetProperty("error").GetProperty("message").GetString()!);
     }
 
-    private static async Task<JsonElement> GetAsync(HttpClient door, string call) => Parse(await door.GetStringAsync("v1/" + call));
+    private static async Task<JsonElement> GetAsync(HttpClient client, string call) => Parse(await client.GetStringAsync("v1/" + call));
 
     private static JsonElement Parse(string? json) => JsonDocument.Parse(json!).RootElement;
 

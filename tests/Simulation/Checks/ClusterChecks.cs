@@ -33,7 +33,7 @@ public sealed class ClusterChecks
     public void Started(Machine machine)
     {
         var core = machine.Process!.Core;
-        _durability.Knows(machine);
+        _durability.Register(machine);
         _memory.Started(machine, core);
         Ledger.Commit(machine, core, LogIndex.Zero);
         Voters.Stepped(machine, core);
@@ -43,7 +43,7 @@ public sealed class ClusterChecks
     {
         var replica = machine.Process!.Replica;
         var core = replica.Core;
-        _trace.Mark((ulong)((core.Term.Value << 40) ^ (core.Commit.Value << 20) ^ core.LastIndex.Value ^ ((long)machine.Number << 60)));
+        _trace.AddToFingerprint((ulong)((core.Term.Value << 40) ^ (core.Commit.Value << 20) ^ core.LastIndex.Value ^ ((long)machine.Number << 60)));
         var before = _memory.Stepped(machine, core);
         SimulationException.Require(replica.Applied <= core.Commit, $"{machine.Name} has applied {replica.Applied}, committed is {core.Commit}");
         var hasCommitted = core.Commit > before && Ledger.Commit(machine, core, before);
@@ -56,7 +56,7 @@ public sealed class ClusterChecks
         }
 
 
-        if (core.Role == RaftRole.Leader && _elections.Leads(machine.Member, core.Term))
+        if (core.Role == RaftRole.Leader && _elections.RecordLeader(machine.Member, core.Term))
         {
             Elections++;
             _trace.Add(machine.Name, $"leads term {core.Term}");
@@ -70,14 +70,14 @@ public sealed class ClusterChecks
     {
         switch (message)
         {
-            case Message.Vote m: ElectionCheck.Asks(machine, machine.Process!.Core, m); break;
-            case Message.VoteReply m: _elections.Votes(machine, m); break;
+            case Message.Vote m: ElectionCheck.CheckVoteRequest(machine, machine.Process!.Core, m); break;
+            case Message.VoteReply m: _elections.CheckVote(machine, m); break;
             case Message.AppendReply m: DurabilityCheck.Acknowledged(machine, machine.Process!.Core, m); break;
             default: break;
         }
     }
 
-    public void Persisted(Machine machine, IReadOnlyList<Entry> entries) => _logs.Holds(machine, entries);
+    public void Persisted(Machine machine, IReadOnlyList<Entry> entries) => _logs.Check(machine, entries);
 
     public void Applied(Machine machine, Entry entry) =>
         Ledger.Apply(machine, entry.Index, LogMatchingCheck.Hash(entry), machine.Store.Current.Digest);

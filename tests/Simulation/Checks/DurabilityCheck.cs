@@ -14,7 +14,7 @@ public sealed class DurabilityCheck
     private readonly Dictionary<MemberId, Configuration> _inForce = [];
 
     /// <summary>The record of a wiped disk is kept, because its entries were durable when they were counted.</summary>
-    public void Knows(Machine machine) => _records[machine.Member] = machine.Durable;
+    public void Register(Machine machine) => _records[machine.Member] = machine.Durable;
 
     /// <summary>Returns the last log index on a member's disk.</summary>
     public LogIndex LastOf(MemberId member) => _records.TryGetValue(member, out var record) ? record.Last : LogIndex.Zero;
@@ -30,10 +30,10 @@ public sealed class DurabilityCheck
         if (hasCommitted)
         {
             var position = new LogPosition(core.Commit, core.TermAt(core.Commit)!.Value);
-            var holders = _records.Where(r => r.Value.Holds(position)).Select(r => r.Key).ToHashSet();
+            var holders = _records.Where(r => r.Value.Contains(position)).Select(r => r.Key).ToHashSet();
             SimulationException.Require(
                 IsQuorum(holders, core.Configuration) || IsQuorum(holders, before),
-                $"acknowledged = durable on a quorum: {machine.Name} commits {Describe.Of(position)}, which is on the disks of [{string.Join(" ", holders)}] of the members {Describe.Of(core.Configuration)}");
+                $"acknowledged = durable on a quorum: {machine.Name} commits {Describe.Format(position)}, which is on the disks of [{string.Join(" ", holders)}] of the members {Describe.Format(core.Configuration)}");
         }
     }
 
@@ -56,8 +56,8 @@ public sealed class DurabilityCheck
     /// section 7, figure 13, step 6).
     /// </summary>
     public static void Resetting(Machine machine, LogPosition snapshot) => SimulationException.Require(
-        !machine.Durable.Holds(snapshot) || machine.Durable.Last == snapshot.Index,
-        $"{machine.Name} holds the log up to {machine.Durable.Last} and throws it away for a snapshot of {Describe.Of(snapshot)}");
+        !machine.Durable.Contains(snapshot) || machine.Durable.Last == snapshot.Index,
+        $"{machine.Name} holds the log up to {machine.Durable.Last} and throws it away for a snapshot of {Describe.Format(snapshot)}");
 
     private static bool IsQuorum(HashSet<MemberId> holders, Configuration configuration) =>
         IsMajority(holders, configuration.Members.Values)

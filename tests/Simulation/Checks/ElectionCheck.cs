@@ -13,7 +13,7 @@ public sealed class ElectionCheck
     private readonly Dictionary<(MemberId Voter, Term Term), MemberId> _votes = [];
 
     /// <summary>Returns true the first time the term's leader is recorded.</summary>
-    public bool Leads(MemberId member, Term term)
+    public bool RecordLeader(MemberId member, Term term)
     {
         SimulationException.Require(
             !_leaders.TryGetValue(term, out var known) || known == member, $"election safety: {known} and {member} lead term {term}");
@@ -24,28 +24,28 @@ public sealed class ElectionCheck
     /// A candidate's term and vote must be on disk first. Otherwise, after a crash, a second campaign in the same term could win
     /// with the votes for the first.
     /// </summary>
-    public static void Asks(Machine machine, RaftCore core, Message.Vote asked)
+    public static void CheckVoteRequest(Machine machine, RaftCore core, Message.Vote request)
     {
-        var held = machine.Durable.HardState;
+        var durable = machine.Durable.HardState;
         SimulationException.Require(
-            held.Term > asked.Term || (held.Term == asked.Term && held.VotedFor == asked.From),
-            $"durable before visible: {machine.Name} asks for votes in term {asked.Term}, on its disk is {Describe.Of(held)}");
+            durable.Term > request.Term || (durable.Term == request.Term && durable.VotedFor == request.From),
+            $"durable before visible: {machine.Name} asks for votes in term {request.Term}, on its disk is {Describe.Format(durable)}");
         SimulationException.Require(
-            core.Role != RaftRole.Candidate || core.Term != asked.Term || machine.Durable.Holds(asked.Last),
-            $"durable before visible: {machine.Name} asks for votes with a log up to {Describe.Of(asked.Last)}, its disk ends at {machine.Durable.Last}");
+            core.Role != RaftRole.Candidate || core.Term != request.Term || machine.Durable.Contains(request.Last),
+            $"durable before visible: {machine.Name} asks for votes with a log up to {Describe.Format(request.Last)}, its disk ends at {machine.Durable.Last}");
     }
 
-    public void Votes(Machine machine, Message.VoteReply vote)
+    public void CheckVote(Machine machine, Message.VoteReply vote)
     {
         if (!vote.Granted)
         {
             return;
         }
 
-        var held = machine.Durable.HardState;
+        var durable = machine.Durable.HardState;
         SimulationException.Require(
-            held.Term > vote.Term || (held.Term == vote.Term && held.VotedFor == vote.To),
-            $"durable before visible: {machine.Name} votes for {vote.To} in term {vote.Term}, on its disk is {Describe.Of(held)}");
+            durable.Term > vote.Term || (durable.Term == vote.Term && durable.VotedFor == vote.To),
+            $"durable before visible: {machine.Name} votes for {vote.To} in term {vote.Term}, on its disk is {Describe.Format(durable)}");
         SimulationException.Require(
             !_votes.TryGetValue((vote.From, vote.Term), out var known) || known == vote.To,
             $"election safety: {machine.Name} votes for {known} and for {vote.To} in term {vote.Term}");

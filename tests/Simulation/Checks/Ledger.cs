@@ -19,7 +19,7 @@ public sealed class Ledger
     /// </summary>
     public bool Commit(Machine machine, RaftCore core, LogIndex from)
     {
-        var news = false;
+        var hasNewEntries = false;
         for (var index = LogIndex.Max(from.Next(), core.Start.Index); index <= core.Commit; index = index.Next())
         {
             if (index.Value == 0 || core.TermAt(index) is not { } term)
@@ -27,10 +27,10 @@ public sealed class Ledger
                 continue;
             }
 
-            news |= Commit(machine, index, term, core.Term);
+            hasNewEntries |= Commit(machine, index, term, core.Term);
         }
 
-        return news;
+        return hasNewEntries;
     }
 
     /// <summary>A leader's log must contain every entry committed in earlier terms (Raft, section 5.4.3).</summary>

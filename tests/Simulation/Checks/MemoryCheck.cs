@@ -13,11 +13,11 @@ public sealed class MemoryCheck
     /// <summary>After a restart, the member must find the term and vote that were on disk.</summary>
     public static void Opened(Machine machine, HardState found)
     {
-        var held = machine.Durable.HardState;
-        SimulationException.Require(found.Term >= held.Term, $"{machine.Name} had term {held.Term} on disk and starts in {found.Term}");
+        var durable = machine.Durable.HardState;
+        SimulationException.Require(found.Term >= durable.Term, $"{machine.Name} had term {durable.Term} on disk and starts in {found.Term}");
         SimulationException.Require(
-            found.Term > held.Term || held.VotedFor.IsNone || held.VotedFor == found.VotedFor,
-            $"{machine.Name} had voted for {held.VotedFor} in term {held.Term} and forgot it");
+            found.Term > durable.Term || durable.VotedFor.IsNone || durable.VotedFor == found.VotedFor,
+            $"{machine.Name} had voted for {durable.VotedFor} in term {durable.Term} and forgot it");
     }
 
     /// <summary>After a restart, the commit index may fall back to the value on disk.</summary>

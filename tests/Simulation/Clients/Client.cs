@@ -24,14 +24,14 @@ public sealed class Client(Cluster cluster)
     {
         var command = new Command(_name, ++_number, key, cluster.NextValue());
         var bytes = command.Encode(Random.Next(cluster.Options.PaddingBytes + 1));
-        var begin = cluster.Heart.Now;
+        var start = cluster.Scheduler.Now;
         TryWrite(MaxAttempts);
 
-        void TryWrite(int left)
+        void TryWrite(int attemptsLeft)
         {
-            if (left == 0)
+            if (attemptsLeft == 0)
             {
-                cluster.History.Add(new Operation(key, true, command.Value, null, begin, long.MaxValue));
+                cluster.History.Add(new Operation(key, true, command.Value, null, start, long.MaxValue));
                 (_name, _number) = (cluster.NextName(), 0);
                 done();
                 return;
@@ -41,21 +41,21 @@ public sealed class Client(Cluster cluster)
                 (process, answer) => process.Propose(bytes, reply => answer(reply.Status == ProposalStatus.Applied, reply.Result)),
                 before =>
                 {
-                    cluster.History.Add(new Operation(key, true, command.Value, (long)before!, begin, cluster.Heart.Now));
+                    cluster.History.Add(new Operation(key, true, command.Value, (long)before!, start, cluster.Scheduler.Now));
                     done();
                 },
-                () => TryWrite(left - 1));
+                () => TryWrite(attemptsLeft - 1));
         }
     }
 
     public void Read(int key, Action done)
     {
-        var begin = cluster.Heart.Now;
+        var start = cluster.Scheduler.Now;
         TryRead(MaxAttempts);
 
-        void TryRead(int left)
+        void TryRead(int attemptsLeft)
         {
-            if (left == 0)
+            if (attemptsLeft == 0)
             {
                 done();
                 return;
@@ -65,15 +65,15 @@ public sealed class Client(Cluster cluster)
                 (process, answer) => process.Read(reply => answer(reply.Index is not null, process.Get(key))),
                 value =>
                 {
-                    cluster.History.Add(new Operation(key, false, (long)value!, null, begin, cluster.Heart.Now));
+                    cluster.History.Add(new Operation(key, false, (long)value!, null, start, cluster.Scheduler.Now));
                     done();
                 },
-                () => TryRead(left - 1));
+                () => TryRead(attemptsLeft - 1));
         }
     }
 
     /// <summary>Sends one request to one machine. An answer after the timeout is ignored.</summary>
-    private void Attempt(Action<SimProcess, Action<bool, object?>> ask, Action<object?> succeeded, Action failed)
+    private void Attempt(Action<SimProcess, Action<bool, object?>> request, Action<object?> succeeded, Action failed)
     {
         var attempt = ++_attempt;
         var machine = Pick();
@@ -92,12 +92,12 @@ public sealed class Client(Cluster cluster)
             }
             else
             {
-                cluster.Heart.After(Random.Next((int)(2 * SimOptions.Tick)), failed);
+                cluster.Scheduler.After(Random.Next((int)(2 * SimOptions.Tick)), failed);
             }
         }
 
-        cluster.Heart.After(Delay(), () => machine.Ask(ask, (success, result) => cluster.Heart.After(Delay(), () => End(success, result))));
-        cluster.Heart.After(Timeout, () => End(false, null));
+        cluster.Scheduler.After(Delay(), () => machine.Request(request, (success, result) => cluster.Scheduler.After(Delay(), () => End(success, result))));
+        cluster.Scheduler.After(Timeout, () => End(false, null));
     }
 
     /// <summary>
@@ -105,9 +105,9 @@ public sealed class Client(Cluster cluster)
     /// </summary>
     private Machine Pick()
     {
-        if (cluster.FormerLeader() is { } former && Random.Next(2) == 0)
+        if (cluster.StaleLeader() is { } stale && Random.Next(2) == 0)
         {
-            return former;
+            return stale;
         }
 
         if (_leader is not null && Random.Next(5) > 0)

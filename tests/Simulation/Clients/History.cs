@@ -26,8 +26,8 @@ public sealed class History
         foreach (var register in _operations.GroupBy(o => o.Key).OrderBy(g => g.Key))
         {
             SimulationException.Require(
-                Linearizability.Holds(register),
-                $"not linearizable, key {register.Key}:\n  {string.Join("\n  ", register.OrderBy(o => o.Begin))}");
+                Linearizability.IsLinearizable(register),
+                $"not linearizable, key {register.Key}:\n  {string.Join("\n  ", register.OrderBy(o => o.Start))}");
         }
     }
 }

@@ -7,13 +7,13 @@ namespace Simulation;
 /// </summary>
 public static class Linearizability
 {
-    public static bool Holds(IEnumerable<Operation> history)
+    public static bool IsLinearizable(IEnumerable<Operation> history)
     {
         var all = history.ToList();
-        var seen = all.Where(o => !o.IsWrite || o.Before is not null).Select(o => o.IsWrite ? o.Before!.Value : o.Value).ToHashSet();
+        var observedValues = all.Where(o => !o.IsWrite || o.Before is not null).Select(o => o.IsWrite ? o.Before!.Value : o.Value).ToHashSet();
 
         // An unanswered write whose value was never observed constrains nothing, because it may never have happened.
-        var operations = all.Where(o => !o.IsOpen || (o.IsWrite && seen.Contains(o.Value))).OrderBy(o => o.Begin).ToArray();
+        var operations = all.Where(o => !o.IsOpen || (o.IsWrite && observedValues.Contains(o.Value))).OrderBy(o => o.Start).ToArray();
         return new Search(operations).Run();
     }
 
@@ -46,7 +46,7 @@ public static class Linearizability
         private void PushNext(State state)
         {
             var deadline = long.MaxValue;
-            for (var i = state.First; i < operations.Length && operations[i].Begin <= deadline; i++)
+            for (var i = state.First; i < operations.Length && operations[i].Start <= deadline; i++)
             {
                 if (state.Has(i))
                 {

@@ -10,26 +10,26 @@ namespace Simulation.Components;
 /// </summary>
 internal sealed class ComponentChecks(ComponentRun run)
 {
-    private readonly Dictionary<(int Leader, string Node), (string Run, long Sequence, long At, bool MachineEnds)> _heard = [];
+    private readonly Dictionary<(int Leader, string Node), (string Run, long Sequence, long At, bool MachineEnds)> _lastReports = [];
     private readonly Dictionary<InstanceId, long> _written = [];
-    private int _looked;
+    private int _lastChecked;
 
     /// <summary>Called after each millisecond.</summary>
     public void Tick()
     {
-        RequireOne();
+        RequireExclusive();
         Write();
     }
 
     /// <summary>
     /// Records a report that reached a leader. A report that arrives after a newer one from the same daemon run is ignored.
     /// </summary>
-    public void Hear(SimNode leader, AgentReport report)
+    public void OnReport(SimNode leader, AgentReport report)
     {
-        var known = _heard.GetValueOrDefault((leader.Number, report.NodeId));
+        var known = _lastReports.GetValueOrDefault((leader.Number, report.NodeId));
         if (known.Run != report.RunId || known.Sequence < report.Sequence)
         {
-            _heard[(leader.Number, report.NodeId)] = (report.RunId, report.Sequence, run.Heart.Now, report.MachineEnds);
+            _lastReports[(leader.Number, report.NodeId)] = (report.RunId, report.Sequence, run.Scheduler.Now, report.MachineEnds);
         }
     }
 
@@ -37,14 +37,14 @@ internal sealed class ComponentChecks(ComponentRun run)
     /// H2: a node is declared dead only if it announced its shutdown, or if the leader has led without a report from it for the
     /// dead timeout, on the leader's own clock.
     /// </summary>
-    public void RequireSilence(SimNode leader, ChangeNodeState? verdict)
+    public void RequireDeadTimeoutElapsed(SimNode leader, ChangeNodeState? verdict)
     {
-        if (verdict?.To != NodeState.Dead.Word() || _heard.GetValueOrDefault((leader.Number, verdict.Node)).MachineEnds)
+        if (verdict?.To != NodeState.Dead.Word() || _lastReports.GetValueOrDefault((leader.Number, verdict.Node)).MachineEnds)
         {
             return;
         }
 
-        var silence = (run.Heart.Now - Math.Max(_heard.GetValueOrDefault((leader.Number, verdict.Node)).At, leader.Overseer.LedSince)) * leader.Rate;
+        var silence = (run.Scheduler.Now - Math.Max(_lastReports.GetValueOrDefault((leader.Number, verdict.Node)).At, leader.LeaderLoop.LedSince)) * leader.Rate;
         SimulationException.Require(silence >= run.State.At(leader.Applied).Settings.DeadTimeoutMs - 1, $"n{leader.Number} calls {verdict.Node} dead after {silence:F0} ms");
     }
 
@@ -58,10 +58,10 @@ internal sealed class ComponentChecks(ComponentRun run)
     }
 
     /// <summary>S8: the instance continues with its standby's data, and its later writes are lost.</summary>
-    public void GiveUp(InstanceId instance, long written)
+    public void AcceptLoss(InstanceId instance, long written)
     {
         SimulationException.Require(written <= _written.GetValueOrDefault(instance), $"the standby of {instance} has writes that nobody made");
-        run.Note($"{instance} goes on with {written} of {_written.GetValueOrDefault(instance)} writes");
+        run.Log($"{instance} goes on with {written} of {_written.GetValueOrDefault(instance)} writes");
         _written[instance] = written;
     }
 
@@ -69,21 +69,21 @@ internal sealed class ComponentChecks(ComponentRun run)
     /// H4, invariant 7: an exclusive instance never runs twice at the same time, whether it is leased or bound to its home. A
     /// frozen machine counts as running nothing.
     /// </summary>
-    private void RequireOne()
+    private void RequireExclusive()
     {
         // A duplicate can appear only after a start or when a frozen machine resumes, so the check is skipped otherwise.
-        var looked = run.Nodes.Sum(node => node.Starts + (node.IsFrozen ? 0 : 1_000_000));
-        if (looked == _looked)
+        var changeCount = run.Nodes.Sum(node => node.Starts + (node.IsFrozen ? 0 : 1_000_000));
+        if (changeCount == _lastChecked)
         {
             return;
         }
 
-        _looked = looked;
-        foreach (var held in run.State.Newest.Running.Assignments.All.Where(held => held.Spec.Exclusive))
+        _lastChecked = changeCount;
+        foreach (var assignment in run.State.Newest.Running.Assignments.All.Where(assignment => assignment.Spec.Exclusive))
         {
-            var running = run.Nodes.Where(node => !node.IsFrozen).SelectMany(node => node.Alive.Where(alive => alive.Instance.Whole == held.Instance).Select(alive => (node.Number, alive.Instance))).ToList();
+            var running = run.Nodes.Where(node => !node.IsFrozen).SelectMany(node => node.Alive.Where(alive => alive.Instance.Parent == assignment.Instance).Select(alive => (node.Number, alive.Instance))).ToList();
             var isOne = running.Select(item => item.Number).Distinct().Count() <= 1 && running.Distinct().Count() == running.Count;
-            SimulationException.Require(isOne, $"{held.Instance} runs as {string.Join(" and ", running.Select(item => $"{item.Instance} on n{item.Number}"))}");
+            SimulationException.Require(isOne, $"{assignment.Instance} runs as {string.Join(" and ", running.Select(item => $"{item.Instance} on n{item.Number}"))}");
         }
 
         foreach (var primaries in run.Nodes.Where(node => !node.IsFrozen).SelectMany(node => node.Primaries).GroupBy(instance => instance.First))
@@ -96,7 +96,7 @@ internal sealed class ComponentChecks(ComponentRun run)
     {
         foreach (var node in run.Nodes.Where(node => run.Writes && !node.IsFrozen))
         {
-            foreach (var instance in node.Alive.Select(alive => alive.Instance.Whole).Distinct().Where(node.Disk.Homes.ContainsKey).ToList())
+            foreach (var instance in node.Alive.Select(alive => alive.Instance.Parent).Distinct().Where(node.Disk.Homes.ContainsKey).ToList())
             {
                 _written[instance] = _written.GetValueOrDefault(instance) + 1;
                 node.Disk.Homes[instance] = node.Disk.Homes[instance] with { Written = node.Disk.Homes[instance].Written + 1 };

@@ -27,7 +27,7 @@ internal sealed class ComponentRun
     private readonly SeededRandom _random;
     private readonly Dictionary<(int Node, long Ticket), Action<AgentReportReply?>> _tickets = [];
     private readonly HashSet<(int From, int To)> _cuts = [];
-    private readonly List<string> _notes = [];
+    private readonly List<string> _logLines = [];
     private SimNode? _leader;
     private long _noQuorumSince = -1;
     private long _lastTicket;
@@ -38,7 +38,7 @@ internal sealed class ComponentRun
     public ComponentRun(ulong seed, int nodes, double drift, bool isCalm = false, Func<SimNode, INodeStorage>? storage = null)
     {
         (_random, IsCalm, Checks) = (new SeededRandom(seed), isCalm, new ComponentChecks(this));
-        Found(nodes);
+        Bootstrap(nodes);
         Nodes = [.. Enumerable.Range(1, nodes).Select(i => new SimNode(this, i, 1 + (Drift() * drift)))];
         foreach (var node in Nodes)
         {
@@ -61,7 +61,7 @@ internal sealed class ComponentRun
 
     public ComponentChecks Checks { get; }
 
-    public Heart Heart { get; } = new();
+    public EventScheduler Scheduler { get; } = new();
 
     public ReplicatedState State { get; } = new();
 
@@ -76,24 +76,24 @@ internal sealed class ComponentRun
     public long SkippedMs { get; set; }
 
     /// <summary>The cluster's time.</summary>
-    public long NowMs => StartMs + SkippedMs + Heart.Now;
+    public long NowMs => StartMs + SkippedMs + Scheduler.Now;
 
     public int Starts { get; private set; }
 
     /// <summary>Returns a value from -1 to 1. The extremes are favored, because they use up the safety margins.</summary>
     private double Drift() => _random.Next(2) == 0 ? (_random.Next(2) * 2) - 1 : (_random.NextDouble() * 2) - 1;
 
-    public IEnumerable<string> Notes => _notes;
+    public IEnumerable<string> LogLines => _logLines;
 
     /// <summary>Returns a random delay from 1 ms up to the maximum.</summary>
-    public int Delay(int most) => 1 + _random.Next(most);
+    public int Delay(int maxMs) => 1 + _random.Next(maxMs);
 
     public int Next(int exclusive) => _random.Next(exclusive);
 
-    public void Note(string what)
+    public void Log(string what)
     {
         Starts += what.Contains(" starts ", StringComparison.Ordinal) ? 1 : 0;
-        _notes.Add($"{Heart.Now,7} {what}");
+        _logLines.Add($"{Scheduler.Now,7} {what}");
     }
 
     public void Cut(SimNode from, SimNode to) => _cuts.Add((from.Number, to.Number));
@@ -101,19 +101,19 @@ internal sealed class ComponentRun
     public void HealLinks() => _cuts.Clear();
 
     /// <summary>Whether a quorum currently accepts the node as its leader.</summary>
-    public bool Leads(SimNode node) => node == _leader && node.Overseer.ThinksItLeads && HasQuorum(node);
+    public bool Leads(SimNode node) => node == _leader && node.LeaderLoop.ThinksItLeads && HasQuorum(node);
 
     /// <summary>Commits a command as the leader's session does, after checking that nodes of older versions allow it.</summary>
     public (LogIndex Index, CommandReply Reply) Commit(CommandEnvelope command)
     {
-        if (CommandVersions.Of(command) > (_leader?.Knows ?? CommandVersions.Known))
+        if (CommandVersions.RequiredBy(command) > (_leader?.CommandVersion ?? CommandVersions.Known))
         {
             return (State.Last, new CommandReply { Code = ReplyCodes.Invalid, Message = "the leader is of an older version, which has no such command" });
         }
 
-        if (CommandVersions.Before(State.Newest, command, out var raise) is { } refusal)
+        if (CommandVersions.CheckBeforePropose(State.Newest, command, out var raise) is { } rejection)
         {
-            return (State.Last, refusal);
+            return (State.Last, rejection);
         }
 
         if (raise > 0)
@@ -129,12 +129,12 @@ internal sealed class ComponentRun
     /// </summary>
     private (LogIndex Index, CommandReply Reply) Write(CommandEnvelope command)
     {
-        var needs = Math.Max(CommandVersions.Of(command), command.RaiseClusterVersion?.Version ?? 0);
-        SimulationException.Require(Nodes.All(node => node.Knows >= needs), $"{command.CommandCase} needs command set {needs}, and a node knows {Nodes.Min(node => node.Knows)}");
+        var needs = Math.Max(CommandVersions.RequiredBy(command), command.RaiseClusterVersion?.Version ?? 0);
+        SimulationException.Require(Nodes.All(node => node.CommandVersion >= needs), $"{command.CommandCase} needs command set {needs}, and a node knows {Nodes.Min(node => node.CommandVersion)}");
         var committed = State.Commit(command, NowMs);
         foreach (var node in Nodes)
         {
-            Spread(node, committed.Index);
+            Replicate(node, committed.Index);
         }
 
         return committed;
@@ -145,7 +145,7 @@ internal sealed class ComponentRun
     /// </summary>
     public void Send(SimNode from, AgentReport report, Action<AgentReportReply?> answer)
     {
-        var leaders = Nodes.Where(node => node.Overseer.ThinksItLeads).ToList();
+        var leaders = Nodes.Where(node => node.LeaderLoop.ThinksItLeads).ToList();
         var to = leaders.Count == 0 ? null : leaders[_random.Next(leaders.Count)];
         if (to is null || !Reaches(from, to) || (!IsCalm && _random.Next(50) == 0))
         {
@@ -153,13 +153,13 @@ internal sealed class ComponentRun
         }
 
         var copy = AgentReport.Parser.ParseFrom(report.ToByteArray());
-        Heart.After(from == to ? 1 : Delay(!IsCalm && _random.Next(20) == 0 ? 2_000 : 20), () =>
+        Scheduler.After(from == to ? 1 : Delay(!IsCalm && _random.Next(20) == 0 ? 2_000 : 20), () =>
         {
             if (to.IsUp && !to.IsFrozen)
             {
-                Checks.Hear(to, copy);
+                Checks.OnReport(to, copy);
                 _tickets[(to.Number, ++_lastTicket)] = reply => Return(to, from, reply, answer);
-                to.Overseer.Hear(new OverseerEvent.Reported(_lastTicket, copy));
+                to.LeaderLoop.Handle(new LeaderEvent.Reported(_lastTicket, copy));
             }
         });
     }
@@ -173,15 +173,15 @@ internal sealed class ComponentRun
     }
 
     /// <summary>Advances time one millisecond at a time and checks the invariants after each.</summary>
-    public void Pass(long ms)
+    public void Advance(long ms)
     {
-        for (var end = Heart.Now + ms; Heart.Now < end;)
+        for (var end = Scheduler.Now + ms; Scheduler.Now < end;)
         {
             var isDue = false;
-            Heart.After(StepMs, () => isDue = true);
+            Scheduler.After(StepMs, () => isDue = true);
             while (!isDue)
             {
-                Heart.Beat();
+                Scheduler.RunNext();
             }
 
             foreach (var node in Nodes)
@@ -192,14 +192,14 @@ internal sealed class ComponentRun
             Elect();
             Checks.Tick();
             Replication?.Tick();
-            if (Heart.Now % WriteEachMs == 0)
+            if (Scheduler.Now % WriteEachMs == 0)
             {
                 Client?.Write(Nodes);
             }
         }
     }
 
-    public IEnumerable<SimNode> Running(InstanceId instance) => Nodes.Where(node => node.Alive.Any(run => run.Instance.Whole == instance));
+    public IEnumerable<SimNode> Running(InstanceId instance) => Nodes.Where(node => node.Alive.Any(run => run.Instance.Parent == instance));
 
     public void Put(ComponentSpec spec) => Commit(new CommandEnvelope
     {
@@ -208,9 +208,9 @@ internal sealed class ComponentRun
     });
 
     /// <summary>Makes all nodes report the given command version (by default the newest), and raises the cluster to it.</summary>
-    public void Raise(uint version = CommandVersions.Known)
+    public void RaiseVersion(uint version = CommandVersions.Known)
     {
-        foreach (var node in State.Newest.Nodes.Living.ToList())
+        foreach (var node in State.Newest.Nodes.Active.ToList())
         {
             Commit(new CommandEnvelope { ReportNode = new ReportNode { NodeId = node.Id.Value, Address = node.Address, Datacenter = node.Datacenter, Version = node.Version, CommandVersion = version } });
         }
@@ -236,7 +236,7 @@ internal sealed class ComponentRun
     private bool HasQuorum(SimNode node) =>
         node.IsUp && !node.IsFrozen && Nodes.Count(other => other.IsUp && !other.IsFrozen && Reaches(node, other) && Reaches(other, node)) * 2 > Nodes.Count;
 
-    private void Return(SimNode from, SimNode to, AgentReportReply? reply, Action<AgentReportReply?> answer) => Heart.After(from == to ? 1 : Delay(20), () =>
+    private void Return(SimNode from, SimNode to, AgentReportReply? reply, Action<AgentReportReply?> answer) => Scheduler.After(from == to ? 1 : Delay(20), () =>
     {
         if (Reaches(from, to) && to.IsUp)
         {
@@ -244,7 +244,7 @@ internal sealed class ComponentRun
         }
     });
 
-    private void Spread(SimNode node, LogIndex index) => Heart.After(Delay(50), () =>
+    private void Replicate(SimNode node, LogIndex index) => Scheduler.After(Delay(50), () =>
     {
         if (node.IsOffForGood)
         {
@@ -253,11 +253,11 @@ internal sealed class ComponentRun
 
         if (node.IsUp && _leader is { } leader && !Reaches(leader, node))
         {
-            Heart.After(200, () => Spread(node, index));
+            Scheduler.After(200, () => Replicate(node, index));
         }
         else if (node.IsStalled || node.IsFrozen || !node.IsUp)
         {
-            Heart.After(200, () => Spread(node, index));
+            Scheduler.After(200, () => Replicate(node, index));
         }
         else
         {
@@ -268,7 +268,7 @@ internal sealed class ComponentRun
     /// <summary>Replaces a leader without a quorum. The old leader finds out late, or when it hears from the new one.</summary>
     private void Elect()
     {
-        if (_leader is { Overseer.ThinksItLeads: true } && HasQuorum(_leader))
+        if (_leader is { LeaderLoop.ThinksItLeads: true } && HasQuorum(_leader))
         {
             _noQuorumSince = -1;
             return;
@@ -276,29 +276,29 @@ internal sealed class ComponentRun
 
         if (_noQuorumSince < 0)
         {
-            _noQuorumSince = Heart.Now;
+            _noQuorumSince = Scheduler.Now;
         }
 
-        if (Heart.Now - _noQuorumSince < ElectionMs || Nodes.Where(node => HasQuorum(node) && !node.IsStalled).ToList() is not { Count: > 0 } able)
+        if (Scheduler.Now - _noQuorumSince < ElectionMs || Nodes.Where(node => HasQuorum(node) && !node.IsStalled).ToList() is not { Count: > 0 } candidates)
         {
             return;
         }
 
         Depose();
-        _leader = able[_random.Next(able.Count)];
+        _leader = candidates[_random.Next(candidates.Count)];
         _noQuorumSince = -1;
-        Note($"n{_leader.Number} leads");
+        Log($"n{_leader.Number} leads");
         _leader.Lead();
     }
 
     /// <summary>Transfers leadership to another node.</summary>
     public void HandOver(SimNode from)
     {
-        if (_leader == from && Nodes.Where(node => node != from && HasQuorum(node) && !node.IsStalled).ToList() is { Count: > 0 } able)
+        if (_leader == from && Nodes.Where(node => node != from && HasQuorum(node) && !node.IsStalled).ToList() is { Count: > 0 } candidates)
         {
-            from.Overseer.StepDown();
-            _leader = able[_random.Next(able.Count)];
-            Note($"n{from.Number} makes way, n{_leader.Number} leads");
+            from.LeaderLoop.StepDown();
+            _leader = candidates[_random.Next(candidates.Count)];
+            Log($"n{from.Number} makes way, n{_leader.Number} leads");
             _leader.Lead();
         }
     }
@@ -307,17 +307,17 @@ internal sealed class ComponentRun
     {
         if (_leader is { } deposed)
         {
-            Heart.After(Delay(8_000), () =>
+            Scheduler.After(Delay(8_000), () =>
             {
-                if (deposed != _leader && deposed.Overseer.ThinksItLeads)
+                if (deposed != _leader && deposed.LeaderLoop.ThinksItLeads)
                 {
-                    deposed.Overseer.StepDown();
+                    deposed.LeaderLoop.StepDown();
                 }
             });
         }
     }
 
-    private void Found(int nodes)
+    private void Bootstrap(int nodes)
     {
         State.Commit(new CommandEnvelope { BootstrapCluster = new BootstrapCluster { ClusterId = "c", Name = "c", Node = Record(1), AuthorityCertificate = ByteString.CopyFromUtf8("a"), WrappedKeys = ByteString.CopyFromUtf8("w"), RecoveryPublicKey = ByteString.CopyFromUtf8("r"), ClusterVersion = 1 } }, 1);
         for (var i = 2; i <= nodes; i++)
@@ -328,7 +328,7 @@ internal sealed class ComponentRun
             State.Commit(new CommandEnvelope { ChangeNodeState = new ChangeNodeState { Node = $"id-n{i}", From = "commissioning", To = "ready" } }, 1);
         }
 
-        SimulationException.Require(State.Newest.Nodes.Living.Count(node => node.State == NodeState.Ready) == nodes, "the cluster was not founded");
+        SimulationException.Require(State.Newest.Nodes.Active.Count(node => node.State == NodeState.Ready) == nodes, "the cluster was not founded");
     }
 
     private static NodeRecord Record(int number) => new()

@@ -15,34 +15,34 @@ public sealed class ComponentTests(ITestOutputHelper output)
     private const int DeadMs = 5_000;
 
     [Fact]
-    public void Components_are_never_run_twice_and_come_back_whole()
+    public void Components_are_never_run_twice_and_recover()
     {
         var only = Environment.GetEnvironmentVariable("SIM_COMPONENT_SEED");
         var seeds = only is not null ? 1 : int.Parse(Environment.GetEnvironmentVariable("SIM_COMPONENT_SEEDS") ?? "100", System.Globalization.CultureInfo.InvariantCulture);
         var first = only is not null ? ulong.Parse(only, System.Globalization.CultureInfo.InvariantCulture) : 1;
         var isOneEnough = Environment.GetEnvironmentVariable("SIM_ONE_FAILURE") == "1";
         var (starts, failed) = (0, 0);
-        SimulationException? broken = null;
+        SimulationException? firstFailure = null;
         for (var seed = first; seed < first + (ulong)seeds && !(failed > 0 && isOneEnough); seed++)
         {
             var run = new ComponentRun(seed, 3 + (int)(seed % 3), drift: 0.09);
             try
             {
-                Live(run);
+                RunScenario(run);
             }
             catch (Exception failure)
             {
                 failed++;
-                broken ??= new SimulationException($"{failure.Message}\nAgain, with its course: SIM_COMPONENT_SEED={seed}\n{string.Join('\n', run.Notes.TakeLast(only is null ? 40 : 10_000))}", failure);
+                firstFailure ??= new SimulationException($"{failure.Message}\nAgain, with its course: SIM_COMPONENT_SEED={seed}\n{string.Join('\n', run.LogLines.TakeLast(only is null ? 40 : 10_000))}", failure);
             }
 
             starts += run.Starts;
         }
 
         output.WriteLine($"{seeds} seeds, {starts} starts");
-        if (broken is not null)
+        if (firstFailure is not null)
         {
-            throw new SimulationException($"{failed} of {seeds} seeds failed, the first: {broken.Message}", broken);
+            throw new SimulationException($"{failed} of {seeds} seeds failed, the first: {firstFailure.Message}", firstFailure);
         }
 
         Assert.True(starts > seeds * 6, "little happened");
@@ -51,29 +51,29 @@ public sealed class ComponentTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false, 1_000)]
     [InlineData(true, 3_000)]
-    public void What_may_move_from_a_dead_node_runs_elsewhere_in_time(bool killLeader, int most)
+    public void Movable_instances_of_a_dead_node_run_elsewhere_in_time(bool killLeader, int limitMs)
     {
         var slowest = 0L;
         for (var seed = 1UL; seed <= 10; seed++)
         {
             var run = new ComponentRun(seed, 4, drift: 0.005, isCalm: true);
             run.Put(Spec("core", 8));
-            run.Pass(8_000);
+            run.Advance(8_000);
             var victim = run.Nodes.First(node => node == run.Leader == killLeader && node.Guard.Alive.Any());
             var lost = victim.Guard.Alive.Select(item => item.Instance).ToList();
             victim.CutPower();
-            var began = run.Heart.Now;
+            var began = run.Scheduler.Now;
             while (!lost.TrueForAll(item => run.Running(item).Any()))
             {
-                run.Pass(10);
-                Assert.True(run.Heart.Now - began < 30_000, $"seed {seed}: not elsewhere after 30 s\n{string.Join('\n', run.Notes.TakeLast(30))}");
+                run.Advance(10);
+                Assert.True(run.Scheduler.Now - began < 30_000, $"seed {seed}: not elsewhere after 30 s\n{string.Join('\n', run.LogLines.TakeLast(30))}");
             }
 
-            slowest = Math.Max(slowest, run.Heart.Now - began);
+            slowest = Math.Max(slowest, run.Scheduler.Now - began);
         }
 
         output.WriteLine($"all elsewhere within {slowest} ms of simulated time, {(killLeader ? "the leader" : "a follower")} died, dead timeout {DeadMs} ms");
-        Assert.InRange(slowest, 0, DeadMs + most);
+        Assert.InRange(slowest, 0, DeadMs + limitMs);
     }
 
     /// <summary>
@@ -87,24 +87,24 @@ public sealed class ComponentTests(ITestOutputHelper output)
         {
             var run = new ComponentRun(seed, 4, drift: 0.005, isCalm: true);
             run.Put(Spec("core", 8));
-            run.Pass(8_000);
+            run.Advance(8_000);
             var victim = run.Nodes.First(node => node != run.Leader && node.Guard.Alive.Any());
             var lost = victim.Guard.Alive.ToList();
             victim.RestartAsPlanned(15_000);
-            run.Pass(24_000);
+            run.Advance(24_000);
             Assert.Equal(lost.Select(item => (item.Instance, item.Run)).Order(), victim.Guard.Alive.Select(item => (item.Instance, item.Run)).Order());
             Assert.Empty(run.State.Newest.Running.Graces);
 
             victim.CutPower();
-            var began = run.Heart.Now;
+            var began = run.Scheduler.Now;
             while (!lost.TrueForAll(item => run.Running(item.Instance).Any()))
             {
-                run.Pass(10);
-                Assert.True(run.Heart.Now - began < 90_000, $"seed {seed}: not elsewhere after 90 s\n{string.Join('\n', run.Notes.TakeLast(30))}");
+                run.Advance(10);
+                Assert.True(run.Scheduler.Now - began < 90_000, $"seed {seed}: not elsewhere after 90 s\n{string.Join('\n', run.LogLines.TakeLast(30))}");
             }
 
-            slowest = Math.Max(slowest, run.Heart.Now - began);
-            Assert.True(run.Heart.Now - began <= DeadMs + 2_000, $"seed {seed}: elsewhere after {run.Heart.Now - began} ms\n{string.Join('\n', run.Notes.TakeLast(30))}");
+            slowest = Math.Max(slowest, run.Scheduler.Now - began);
+            Assert.True(run.Scheduler.Now - began <= DeadMs + 2_000, $"seed {seed}: elsewhere after {run.Scheduler.Now - began} ms\n{string.Join('\n', run.LogLines.TakeLast(30))}");
         }
 
         output.WriteLine($"all elsewhere within {slowest} ms of simulated time, {DeadMs} ms is the dead timeout");
@@ -117,26 +117,26 @@ public sealed class ComponentTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false, 1_500)]
     [InlineData(true, 3_000)]
-    public void What_may_move_runs_elsewhere_as_soon_as_a_machine_that_goes_down_has_stopped_it(bool leader, int most)
+    public void Movable_instances_run_elsewhere_as_soon_as_a_rebooting_machine_has_stopped_them(bool leader, int limitMs)
     {
         for (var seed = 1UL; seed <= 20; seed++)
         {
             var run = new ComponentRun(seed, 4, drift: 0.005, isCalm: true);
             run.Put(Spec("core", 8));
-            run.Pass(8_000);
+            run.Advance(8_000);
             var victim = run.Nodes.First(node => node == run.Leader == leader && node.Guard.Alive.Any());
             var lost = victim.Guard.Alive.Select(item => item.Instance).ToList();
             victim.Reboot(60_000);
             while (victim.Guard.Alive.Any())
             {
-                run.Pass(10);
+                run.Advance(10);
             }
 
-            var stopped = run.Heart.Now;
+            var stopped = run.Scheduler.Now;
             while (!lost.TrueForAll(item => run.Running(item).Any()))
             {
-                run.Pass(10);
-                Assert.True(run.Heart.Now - stopped < most, $"seed {seed}: not elsewhere {run.Heart.Now - stopped} ms after the last was stopped\n{string.Join('\n', run.Notes.TakeLast(30))}");
+                run.Advance(10);
+                Assert.True(run.Scheduler.Now - stopped < limitMs, $"seed {seed}: not elsewhere {run.Scheduler.Now - stopped} ms after the last was stopped\n{string.Join('\n', run.LogLines.TakeLast(30))}");
             }
         }
     }
@@ -146,14 +146,14 @@ public sealed class ComponentTests(ITestOutputHelper output)
     /// hold a lease.
     /// </summary>
     [Fact]
-    public void A_node_that_lost_its_data_starts_nothing_that_its_former_life_still_runs()
+    public void A_wiped_node_starts_nothing_that_its_old_guard_still_runs()
     {
         var tried = 0;
         for (var seed = 1UL; seed <= 20; seed++)
         {
             var run = new ComponentRun(seed, 4, drift: 0.09, isCalm: true);
             run.Put(Spec("core", 8));
-            run.Pass(8_000);
+            run.Advance(8_000);
             if (run.Nodes.FirstOrDefault(node => node != run.Leader && node.Guard.Alive.Any()) is not { } victim)
             {
                 continue;
@@ -164,19 +164,19 @@ public sealed class ComponentTests(ITestOutputHelper output)
             if (seed % 2 == 0)
             {
                 victim.RestartAsPlanned(100_000);
-                run.Pass(3_500);
+                run.Advance(3_500);
             }
 
             victim.LoseData();
-            run.Pass(run.Next(2_000));
+            run.Advance(run.Next(2_000));
             victim.Start();
             for (var part = 1; part <= 4; part++)
             {
                 victim.Apply(new LogIndex(run.State.Last.Value * part / 4));
-                run.Pass(run.Next(300));
+                run.Advance(run.Next(300));
             }
 
-            run.Pass(seed % 2 == 0 ? 100_000 : 15_000);
+            run.Advance(seed % 2 == 0 ? 100_000 : 15_000);
             foreach (var instance in lost)
             {
                 SimulationException.Require(run.Running(instance).Single().Guard.Alive.Any(item => item.Instance == instance), $"seed {seed}: {instance} does not run under a daemon");
@@ -190,52 +190,52 @@ public sealed class ComponentTests(ITestOutputHelper output)
     /// R3, invariant 11: this also holds under a new leader, which must first learn from reports where the data is.
     /// </summary>
     [Fact]
-    public void What_is_placed_again_goes_back_to_its_data()
+    public void An_instance_that_is_placed_again_returns_to_its_data()
     {
         for (var seed = 1UL; seed <= 20; seed++)
         {
             var run = new ComponentRun(seed, 4, drift: 0.005, isCalm: true);
             var db = Spec("db", 4) with { Home = HomePolicy.Wait };
             run.Put(db);
-            run.Pass(8_000);
-            var homes = run.State.Newest.Running.Assignments.All.ToDictionary(held => held.Instance, held => held.Node);
+            run.Advance(8_000);
+            var homes = run.State.Newest.Running.Assignments.All.ToDictionary(assignment => assignment.Instance, assignment => assignment.Node);
             run.Put(db with { Count = 1 });
-            run.Pass(8_000);
+            run.Advance(8_000);
             Assert.Single(run.State.Newest.Running.Assignments.All);
 
             // Another component occupies the nodes that the instances would get if their data were ignored.
             run.Put(Spec("core", 1) with { Resources = new Resources(1_000, 1_000) });
-            run.Pass(5_000);
+            run.Advance(5_000);
             var deposed = run.Leader!;
             deposed.KillDaemon();
             while (run.Leader == deposed)
             {
-                run.Pass(10);
+                run.Advance(10);
             }
 
             deposed.Start();
             run.Put(db);
-            run.Pass(10_000);
-            Assert.Equal(homes, run.State.Newest.Running.Assignments.All.Where(held => held.Instance.Component == "db").ToDictionary(held => held.Instance, held => held.Node));
+            run.Advance(10_000);
+            Assert.Equal(homes, run.State.Newest.Running.Assignments.All.Where(assignment => assignment.Instance.Component == "db").ToDictionary(assignment => assignment.Instance, assignment => assignment.Node));
         }
     }
 
-    private static void Live(ComponentRun run)
+    private static void RunScenario(ComponentRun run)
     {
         run.Put(Spec("core", 3));
         run.Put(Spec("db", 2) with { Home = HomePolicy.Wait });
-        run.Raise();
-        run.Put(Parts(Spec("app", 2), run.Next(2) == 0));
-        run.Pass(7_000);
+        run.RaiseVersion();
+        run.Put(WithParts(Spec("app", 2), run.Next(2) == 0));
+        run.Advance(7_000);
         for (var i = 0; i < 8; i++)
         {
-            Befall(run);
+            InjectFault(run);
             if (run.Next(3) == 0)
             {
-                run.Put(Parts(Spec("app", 2), run.Next(2) == 0) with { Environment = new Dictionary<string, string> { ["N"] = $"{i}" } });
+                run.Put(WithParts(Spec("app", 2), run.Next(2) == 0) with { Environment = new Dictionary<string, string> { ["N"] = $"{i}" } });
             }
 
-            run.Pass(run.Next(9_000));
+            run.Advance(run.Next(9_000));
             if (run.Next(2) == 0)
             {
                 Heal(run);
@@ -245,24 +245,24 @@ public sealed class ComponentTests(ITestOutputHelper output)
         Heal(run);
         run.SetDeadTimeout(DeadMs);
         run.IsCalm = true;
-        run.Pass(20_000);
+        run.Advance(20_000);
 
         // A node that was unresponsive during a drain returns as draining, so the drain is ended again.
         Heal(run);
-        run.Pass(20_000);
-        foreach (var held in run.State.Newest.Running.Assignments.All)
+        run.Advance(20_000);
+        foreach (var assignment in run.State.Newest.Running.Assignments.All)
         {
-            SimulationException.Require(held.Wanted && run.Running(held.Instance).Single().Id == held.Node, $"{held.Instance} does not run where it belongs");
+            SimulationException.Require(assignment.Wanted && run.Running(assignment.Instance).Single().Id == assignment.Node, $"{assignment.Instance} does not run where it belongs");
         }
 
         SimulationException.Require(run.State.Newest.Running.Assignments.Count == 7, "not all instances are there");
-        SimulationException.Require(run.State.Newest.Nodes.Living.All(node => node.State == NodeState.Ready), "not all nodes are ready");
+        SimulationException.Require(run.State.Newest.Nodes.Active.All(node => node.State == NodeState.Ready), "not all nodes are ready");
     }
 
-    internal static void Befall(ComponentRun run)
+    internal static void InjectFault(ComponentRun run)
     {
         var (node, other) = (run.Nodes[run.Next(run.Nodes.Count)], run.Nodes[run.Next(run.Nodes.Count)]);
-        run.Note($"faults at n{node.Number}");
+        run.Log($"faults at n{node.Number}");
         switch (run.Next(17))
         {
             case 0: node.KillDaemon(); break;
@@ -274,7 +274,7 @@ public sealed class ComponentTests(ITestOutputHelper output)
             case 6: run.Cut(node, other); break;
             case 7: node.RestartAsPlanned(run.Next(20_000)); break;
             case 8: run.SetDeadTimeout(2_000 + (run.Next(5) * 2_000)); break;
-            case 9 or 10 or >= 13: Condemn(run, node); break;
+            case 9 or 10 or >= 13: DeclareDead(run, node); break;
             case 11: node.Reboot(run.Next(5_000)); break;
             default: Drain(run, node); break;
         }
@@ -283,7 +283,7 @@ public sealed class ComponentTests(ITestOutputHelper output)
     /// <summary>
     /// An operator declares the node dead whether it is or not. Only leases then prevent an instance from running twice.
     /// </summary>
-    private static void Condemn(ComponentRun run, SimNode node)
+    private static void DeclareDead(ComponentRun run, SimNode node)
     {
         if (run.Next(3) > 0)
         {
@@ -329,7 +329,7 @@ public sealed class ComponentTests(ITestOutputHelper output)
 
     internal static void Heal(ComponentRun run)
     {
-        run.Note("healed");
+        run.Log("healed");
         run.HealLinks();
         foreach (var node in run.Nodes)
         {
@@ -347,7 +347,7 @@ public sealed class ComponentTests(ITestOutputHelper output)
     }
 
     /// <summary>Gives the spec two or three parts, so that an update can add or remove a part.</summary>
-    internal static ComponentSpec Parts(ComponentSpec spec, bool hasMore) => spec with
+    internal static ComponentSpec WithParts(ComponentSpec spec, bool hasMore) => spec with
     {
         Command = [],
         Parts =

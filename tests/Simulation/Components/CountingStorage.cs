@@ -27,9 +27,9 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
 
     public void Wipe() => _homes.Clear();
 
-    public void Look(ClusterState state) => _work.Look(state);
+    public void Look(ClusterState state) => _work.OnStateChanged(state);
 
-    public void OnStarted(StartOrder order) => run.Checks.RequireAllWrites(node, order.Instance.Whole);
+    public void OnStarted(StartRequest order) => run.Checks.RequireAllWrites(node, order.Instance.Parent);
 
     public void Thaw(AgentEffect.Thaw thaw) => node.ToAgent(new AgentEvent.Thawed(thaw.Run.Instance, thaw.Run.Run, null));
 
@@ -50,14 +50,14 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
 
     public void MakeFolder(Assignment order)
     {
-        if (run.Writes && order.Spec.KeepsData && !node.Disk.Make((order.Whole ?? order) with { HomeMade = order.HomeMade }))
+        if (run.Writes && order.Spec.KeepsData && !node.Disk.PrepareHome((order.Parent ?? order) with { HomeMade = order.HomeMade }))
         {
             node.ToAgent(new AgentEvent.FolderFailed(order.Instance, order.Generation, "the home is lost", DataLost: true));
             return;
         }
 
-        node.ToAgent(new AgentEvent.FolderMade(order.Instance, order.Generation));
-        if (order.Spec.KeepsData && _homes.Add(order.Instance.Whole))
+        node.ToAgent(new AgentEvent.FolderCreated(order.Instance, order.Generation));
+        if (order.Spec.KeepsData && _homes.Add(order.Instance.Parent))
         {
             node.Later(run.Delay(2_000), node.Measure);
         }
@@ -65,7 +65,7 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
 
     private void Tidy()
     {
-        node.Disk.Tidy(run.State.At(node.Applied), node.Id);
+        node.Disk.CleanUp(run.State.At(node.Applied), node.Id);
         node.Later(TidyMs, Tidy);
     }
 
@@ -77,7 +77,7 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
             var source = run.Nodes.Single(other => other.Id == held.Node);
             if (source is { IsUp: true, IsFrozen: false } && source.Disk.Homes.TryGetValue(held.Instance, out var home) && run.State.At(source.Applied).Running.Assignments.Find(held.Instance) is { } known && known.Node == source.Id && known.Standby == node.Id)
             {
-                node.Disk.Standbys[held.Instance] = (home.Written, ComponentRun.StartMs + run.Heart.Now, 0, held.History.StandbyTerm);
+                node.Disk.Standbys[held.Instance] = (home.Written, ComponentRun.StartMs + run.Scheduler.Now, 0, held.History.StandbyTerm);
             }
         }
 

@@ -25,7 +25,7 @@ internal interface INodeStorage
     /// <summary>Prepares the folder of an instance, and tells the agent the result.</summary>
     void MakeFolder(Assignment order);
 
-    void OnStarted(StartOrder order);
+    void OnStarted(StartRequest order);
 
     /// <summary>Runs the hook, and tells the agent the result.</summary>
     void Thaw(AgentEffect.Thaw thaw);

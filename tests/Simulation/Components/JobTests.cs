@@ -13,7 +13,7 @@ namespace Simulation.Components;
 public sealed class JobTests
 {
     /// <summary>Shorter than a lease, because a node cannot renew leases while its daemon is down.</summary>
-    private const int AwayMs = 1_000;
+    private const int DowntimeMs = 1_000;
 
     public static TheoryData<string> StepsOfDrain => [.. DrainJob.Kind.Steps.Skip(1).Select(step => step.Name)];
 
@@ -27,15 +27,15 @@ public sealed class JobTests
     {
         foreach (var run in Runs())
         {
-            Put(run, new JobChange(BackupJob.Of(run.State.Newest, BackupJob.Everything(run.State.Newest)), []));
+            Put(run, new JobChange(BackupJob.Create(run.State.Newest, BackupJob.Everything(run.State.Newest)), []));
             Until(run, job => job.Work is not null && run.State.Newest.Backups.Count == saved);
             var killed = run.Leader!;
             killed.KillDaemon();
-            run.Heart.After(AwayMs, killed.Start);
+            run.Scheduler.After(DowntimeMs, killed.Start);
             Until(run, job => !job.IsOpen);
             Assert.Equal(JobState.Done, Newest(run).State);
             Assert.Equal(["cluster", "db/0", "db/1", "db/2", "db/3"], run.State.Newest.Backups.Keys);
-            Assert.Equal(5, run.Notes.Count(note => note.Contains("begins to save", StringComparison.Ordinal)));
+            Assert.Equal(5, run.LogLines.Count(line => line.Contains("begins to save", StringComparison.Ordinal)));
         }
     }
 
@@ -48,32 +48,32 @@ public sealed class JobTests
     {
         foreach (var run in Runs())
         {
-            Put(run, new JobChange(RestoreJob.Of([new InstanceId("db", 1)], "0123456789abcdef", isTest: false), []));
+            Put(run, new JobChange(RestoreJob.Create([new InstanceId("db", 1)], "0123456789abcdef", isTest: false), []));
             Until(run, job => job.Step == step);
             var killed = run.Leader!;
             killed.KillDaemon();
-            run.Heart.After(AwayMs, killed.Start);
+            run.Scheduler.After(DowntimeMs, killed.Start);
             Until(run, job => !job.IsOpen);
             Assert.True(Newest(run).State == JobState.Done, Newest(run).Message);
-            Assert.Single(run.Notes, note => note.Contains("begins to put", StringComparison.Ordinal));
-            RequireAllWell(run);
+            Assert.Single(run.LogLines, line => line.Contains("begins to put", StringComparison.Ordinal));
+            RequireAllHealthy(run);
         }
     }
 
     [Theory]
     [MemberData(nameof(StepsOfDrain))]
-    public void R9_the_next_leader_goes_on_with_a_drain_from_the_step_at_which_the_last_one_died(string step)
+    public void R9_the_next_leader_continues_a_drain_from_the_step_at_which_the_last_one_died(string step)
     {
         foreach (var run in Runs())
         {
-            Start(run, DrainJob.Of(run.State.Newest.Nodes.Find("n2")!));
+            Start(run, DrainJob.Create(run.State.Newest.Nodes.Find("n2")!));
             Until(run, job => job.Step == step);
             var killed = run.Leader!;
             killed.KillDaemon();
-            run.Heart.After(AwayMs, killed.Start);
+            run.Scheduler.After(DowntimeMs, killed.Start);
             Until(run, job => !job.IsOpen);
             Assert.Equal(JobState.Done, Newest(run).State);
-            Assert.DoesNotContain(run.State.Newest.Running.Assignments.On(new NodeId("id-n2")), held => held.Spec.Home == HomePolicy.Anywhere);
+            Assert.DoesNotContain(run.State.Newest.Running.Assignments.On(new NodeId("id-n2")), assignment => assignment.Spec.Home == HomePolicy.Anywhere);
         }
     }
 
@@ -83,12 +83,12 @@ public sealed class JobTests
     {
         foreach (var run in Runs())
         {
-            Start(run, DrainJob.Of(run.State.Newest.Nodes.Find("n2")!));
+            Start(run, DrainJob.Create(run.State.Newest.Nodes.Find("n2")!));
             Until(run, job => job.Step == step);
-            Put(run, new JobChange(JobRules.Cancel(Newest(run), isNow: false)!, []));
+            Put(run, new JobChange(JobRules.Cancel(Newest(run), stopNow: false)!, []));
             Until(run, job => !job.IsOpen);
             Assert.Equal(JobState.Cancelled, Newest(run).State);
-            RequireAllWell(run);
+            RequireAllHealthy(run);
         }
     }
 
@@ -102,52 +102,52 @@ public sealed class JobTests
             Until(run, job => job.Step == step && (step == "next" || job["node"].Length > 0));
             var killed = run.Leader!;
             killed.KillDaemon();
-            run.Heart.After(AwayMs, killed.Start);
+            run.Scheduler.After(DowntimeMs, killed.Start);
             Until(run, job => !job.IsOpen);
             Assert.Equal((JobState.Done, "updated n"), (Newest(run).State, Newest(run).Message[..9]));
             Assert.Equal(["n1", "n2", "n3", "n4", "n5"], Newest(run)["updated"].Split(' ').Order());
-            Assert.Equal(5, run.Notes.Count(note => note.Contains("begins to reboot", StringComparison.Ordinal)));
-            Assert.Equal(5, run.Notes.Count(note => note.Contains("begins to run", StringComparison.Ordinal)));
-            RequireAllWell(run);
+            Assert.Equal(5, run.LogLines.Count(line => line.Contains("begins to reboot", StringComparison.Ordinal)));
+            Assert.Equal(5, run.LogLines.Count(line => line.Contains("begins to run", StringComparison.Ordinal)));
+            RequireAllHealthy(run);
         }
     }
 
     [Theory]
     [MemberData(nameof(StepsOfRoll))]
-    public void R12_a_cancelled_roll_leaves_no_machine_out(string step)
+    public void R12_a_cancelled_roll_returns_every_machine_to_service(string step)
     {
         foreach (var run in Runs())
         {
             Start(run, Roll());
             Until(run, job => job.Step == step && (step == "next" || job["node"].Length > 0));
-            Put(run, new JobChange(JobRules.Cancel(Newest(run), isNow: false)!, []));
+            Put(run, new JobChange(JobRules.Cancel(Newest(run), stopNow: false)!, []));
             Until(run, job => !job.IsOpen);
             Assert.Equal(JobState.Cancelled, Newest(run).State);
-            RequireAllWell(run);
+            RequireAllHealthy(run);
         }
     }
 
     [Fact]
-    public void R12_no_machine_is_updated_while_it_leads_and_what_has_nowhere_to_go_stops_with_its_machine()
+    public void R12_no_machine_is_updated_while_it_leads_and_unmovable_instances_stop_with_their_machine()
     {
         var run = Runs().First();
         run.Put(new ComponentSpec { Name = "fixed", Count = 5, Command = ["run"], Home = HomePolicy.Anywhere, Ports = [new PortSpec("admin", 9_090)] });
-        run.Pass(10_000);
+        run.Advance(10_000);
         Start(run, Roll());
         Until(run, job => !job.IsOpen || (job.Work is { } work && work.Node == run.Leader!.Id));
         Assert.Equal(JobState.Done, Newest(run).State);
-        RequireAllWell(run);
+        RequireAllHealthy(run);
     }
 
     [Fact]
-    public void R12_a_component_that_does_not_get_well_holds_a_roll_up_unless_it_is_ignored()
+    public void R12_an_unhealthy_component_blocks_a_roll_unless_it_is_ignored()
     {
         var run = Runs().First();
         run.Put(new ComponentSpec { Name = "sick", Count = 1, Command = ["run"], Constraints = [new TagConstraint("gpu", [], false)] });
         Start(run, Roll());
-        run.Pass(60_000);
+        run.Advance(60_000);
         Assert.Contains("instances of sick have a node", Newest(run).Message, StringComparison.Ordinal);
-        Put(run, new JobChange(JobRules.Cancel(Newest(run), isNow: false)!, []));
+        Put(run, new JobChange(JobRules.Cancel(Newest(run), stopNow: false)!, []));
         Until(run, job => !job.IsOpen);
 
         Start(run, Roll("sick"));
@@ -155,13 +155,13 @@ public sealed class JobTests
         Assert.Equal(JobState.Done, Newest(run).State);
     }
 
-    private static Job Roll(params string[] ignored) => RollJob.Of(["n1", "n2", "n3", "n4", "n5"], "upgrade", reboot: true, asks: false, ignored);
+    private static Job Roll(params string[] ignored) => RollJob.Create(["n1", "n2", "n3", "n4", "n5"], "upgrade", reboot: true, needsApproval: false, ignored);
 
-    private static void RequireAllWell(ComponentRun run)
+    private static void RequireAllHealthy(ComponentRun run)
     {
-        run.Pass(10_000);
-        Assert.All(run.State.Newest.Nodes.Living, node => Assert.Equal((NodeState.Ready, false), (node.State, node.Cordoned)));
-        Assert.All(run.State.Newest.Running.Assignments.All, held => Assert.Equal(held.Node, run.Running(held.Instance).Single().Id));
+        run.Advance(10_000);
+        Assert.All(run.State.Newest.Nodes.Active, node => Assert.Equal((NodeState.Ready, false), (node.State, node.Cordoned)));
+        Assert.All(run.State.Newest.Running.Assignments.All, assignment => Assert.Equal(assignment.Node, run.Running(assignment.Instance).Single().Id));
     }
 
     private static IEnumerable<ComponentRun> Runs()
@@ -170,10 +170,10 @@ public sealed class JobTests
         {
             // With five nodes there is still a quorum while one reboots and the leader's daemon is dead.
             var run = new ComponentRun(seed, 5, drift: 0.02, isCalm: true);
-            run.Raise();
+            run.RaiseVersion();
             run.Put(new ComponentSpec { Name = "core", Count = 8, Command = ["run"], Home = HomePolicy.Anywhere });
             run.Put(new ComponentSpec { Name = "db", Count = 4, Command = ["run"], Home = HomePolicy.Wait });
-            run.Pass(10_000);
+            run.Advance(10_000);
             Assert.Equal(12, run.State.Newest.Running.Statuses.Values.Count(status => status.State == InstanceState.Healthy));
             yield return run;
         }
@@ -184,20 +184,20 @@ public sealed class JobTests
     private static void Start(ComponentRun run, Job job) => Put(run, JobRules.Start(job, new StepInput { State = run.State.Newest }));
 
     private static void Put(ComponentRun run, JobChange change) =>
-        Assert.Equal("ok", run.Commit(new CommandEnvelope { Cause = "test", PutJob = JobRecords.Of(change) }).Reply.Code);
+        Assert.Equal("ok", run.Commit(new CommandEnvelope { Cause = "test", PutJob = JobRecords.ToProto(change) }).Reply.Code);
 
     /// <summary>
     /// Advances time until the job meets the condition, and checks throughout that no component has more than one instance down.
     /// </summary>
-    private static void Until(ComponentRun run, Func<Job, bool> isSo)
+    private static void Until(ComponentRun run, Func<Job, bool> condition)
     {
-        for (var waited = 0; !isSo(Newest(run)); waited += 10)
+        for (var waited = 0; !condition(Newest(run)); waited += 10)
         {
-            Assert.True(waited < 300_000, $"{Newest(run)}\n{string.Join('\n', run.Notes.TakeLast(40))}");
-            run.Pass(10);
-            var down = run.State.Newest.Running.Assignments.All.Where(held => held.Instance.Component == "core" && !run.Running(held.Instance).Any()).ToList();
-            Assert.True(down.Count <= 1, $"down at once: {string.Join(", ", down.Select(held => held.Instance))}");
-            var without = run.State.Newest.Running.Assignments.All.Where(held => held.Spec.Home == HomePolicy.Wait && !run.Running(held.Instance).Any()).Select(held => held.Node).Distinct().ToList();
+            Assert.True(waited < 300_000, $"{Newest(run)}\n{string.Join('\n', run.LogLines.TakeLast(40))}");
+            run.Advance(10);
+            var down = run.State.Newest.Running.Assignments.All.Where(assignment => assignment.Instance.Component == "core" && !run.Running(assignment.Instance).Any()).ToList();
+            Assert.True(down.Count <= 1, $"down at once: {string.Join(", ", down.Select(assignment => assignment.Instance))}");
+            var without = run.State.Newest.Running.Assignments.All.Where(assignment => assignment.Spec.Home == HomePolicy.Wait && !run.Running(assignment.Instance).Any()).Select(assignment => assignment.Node).Distinct().ToList();
             Assert.True(without.Count <= 1, $"homes are down on {string.Join(" and ", without)} at once");
         }
     }

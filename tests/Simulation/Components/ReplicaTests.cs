@@ -37,11 +37,11 @@ public sealed class ReplicaTests(ITestOutputHelper output)
             var run = new ComponentRun(seed, 3 + (int)(seed % 3), drift: 0.09);
             try
             {
-                changes += Live(run);
+                changes += RunScenario(run);
             }
             catch (Exception failure)
             {
-                throw new SimulationException($"{failure.Message}\nAgain, with its course: SIM_COMPONENT_SEED={seed}\n{string.Join('\n', run.Notes.TakeLast(only is null ? 60 : 10_000))}", failure);
+                throw new SimulationException($"{failure.Message}\nAgain, with its course: SIM_COMPONENT_SEED={seed}\n{string.Join('\n', run.LogLines.TakeLast(only is null ? 60 : 10_000))}", failure);
             }
         }
 
@@ -53,50 +53,50 @@ public sealed class ReplicaTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false, 1_000)]
     [InlineData(true, 3_000)]
-    public void When_the_node_of_a_primary_dies_another_copy_takes_writes_in_time(bool killLeader, int most)
+    public void When_the_node_of_a_primary_dies_another_copy_takes_writes_in_time(bool killLeader, int limitMs)
     {
         var slowest = 0L;
         for (var seed = 1UL; seed <= 20; seed++)
         {
             var run = new ComponentRun(seed, 4, drift: 0.005, isCalm: true);
-            run.Raise();
+            run.RaiseVersion();
             run.Put(Spec with { Count = 4 });
-            run.Pass(12_000);
+            run.Advance(12_000);
             var victim = run.Nodes.First(node => node == run.Leader == killLeader && node.Primaries.Any());
             var lost = victim.Primaries.Select(instance => instance.First).ToList();
             victim.CutPower();
-            var began = run.Heart.Now;
+            var began = run.Scheduler.Now;
             while (!lost.TrueForAll(instance => run.Nodes.Any(node => node.Primaries.Any(copy => copy.First == instance))))
             {
-                run.Pass(10);
-                Assert.True(run.Heart.Now - began < 30_000, $"seed {seed}: no other primary after 30 s\n{string.Join('\n', run.Notes.TakeLast(30))}");
+                run.Advance(10);
+                Assert.True(run.Scheduler.Now - began < 30_000, $"seed {seed}: no other primary after 30 s\n{string.Join('\n', run.LogLines.TakeLast(30))}");
             }
 
-            slowest = Math.Max(slowest, run.Heart.Now - began);
+            slowest = Math.Max(slowest, run.Scheduler.Now - began);
         }
 
         output.WriteLine($"other copies take writes within {slowest} ms of simulated time, {DeadMs} ms is the dead timeout");
-        Assert.InRange(slowest, 0, DeadMs + most);
+        Assert.InRange(slowest, 0, DeadMs + limitMs);
     }
 
     /// <summary>H3: only an operator may abandon writes that exist only on machines that will not return.</summary>
     [Fact]
-    public void When_a_primary_and_a_follower_die_at_once_the_last_copy_takes_over_only_when_a_person_says_so() => Each(run =>
+    public void When_a_primary_and_a_follower_die_together_the_last_copy_takes_over_only_if_an_operator_accepts_the_loss() => ForEachSeed(run =>
     {
         run.Replication = new SimReplication(run);
         run.Put(ReplicationTests.Spec);
-        run.Pass(10_000);
+        run.Advance(10_000);
         var copies = run.State.Newest.Running.Assignments.CopiesOf(PrimaryOf(run).Instance).OrderBy(copy => copy.Role == InstanceRole.Follower).ToList();
         foreach (var copy in copies.Take(2))
         {
             run.Nodes.Single(node => node.Id == copy.Node).CutPower();
         }
 
-        run.Pass(30_000);
+        run.Advance(30_000);
         Assert.Equal((copies[0].Instance, true), (PrimaryOf(run).Instance, PrimaryOf(run).AwaitingMs > 0));
 
-        run.Replication.GiveUp(copies[0].Instance);
-        Put(run, SwitchoverJob.Of(copies[0].Instance, copies.Skip(1).Select(copy => copy.Instance), to: null, acceptsLoss: true));
+        run.Replication.AcceptLoss(copies[0].Instance);
+        Put(run, SwitchoverJob.Create(copies[0].Instance, copies.Skip(1).Select(copy => copy.Instance), to: null, acceptsLoss: true));
         Until(run, job => !job.IsOpen);
         Assert.Equal((JobState.Done, copies[2].Instance), (Newest(run).State, PrimaryOf(run).Instance));
     });
@@ -126,19 +126,19 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         for (var seed = 1UL; seed <= 3; seed++)
         {
             var run = new ComponentRun(seed, 5, drift: 0.02, isCalm: true);
-            run.Raise();
+            run.RaiseVersion();
             run.Put(Spec with { Hooks = Spec.Hooks.Append(new(HookNames.Demote, new HookSpec(["hook"], 1_000))).ToDictionary() });
-            run.Pass(12_000);
+            run.Advance(12_000);
             var copies = run.State.Newest.Running.Assignments.CopiesOf(new InstanceId("db", 0)).ToList();
             var primary = copies.Single(copy => copy.Role == InstanceRole.Primary);
-            Put(run, SwitchoverJob.Of(primary.Instance, copies.Select(copy => copy.Instance).Where(copy => copy != primary.Instance), null));
+            Put(run, SwitchoverJob.Create(primary.Instance, copies.Select(copy => copy.Instance).Where(copy => copy != primary.Instance), null));
             Until(run, job => job.Step == step || !job.IsOpen);
-            var heir = Newest(run)["heir"] is { Length: > 0 } chosen ? chosen : copies[^1].Instance.ToString();
+            var successor = Newest(run)["heir"] is { Length: > 0 } chosen ? chosen : copies[^1].Instance.ToString();
             LosePower(run, who switch
             {
                 "leader" => run.Leader,
                 "primary" => run.Nodes.Single(node => node.Id == primary.Node),
-                "heir" => run.Nodes.Single(node => copies.Any(copy => copy.Instance.ToString() == heir && copy.Node == node.Id)),
+                "heir" => run.Nodes.Single(node => copies.Any(copy => copy.Instance.ToString() == successor && copy.Node == node.Id)),
                 _ => null,
             });
             Assert.True(who != "nobody" || run.State.Newest.Running.Assignments.PrimaryOf(primary.Instance)!.Instance.ToString() == Newest(run)["heir"], $"{Newest(run)}");
@@ -147,37 +147,37 @@ public sealed class ReplicaTests(ITestOutputHelper output)
 
     /// <summary>H3: the switchover happens automatically.</summary>
     [Fact]
-    public void A_primary_whose_node_is_drained_lets_another_copy_take_over_first() => Each(run =>
+    public void A_primary_whose_node_is_drained_lets_another_copy_take_over_first() => ForEachSeed(run =>
     {
         var primary = PrimaryOf(run);
-        Put(run, DrainJob.Of(run.State.Newest.Nodes.Find(primary.Node)!));
+        Put(run, DrainJob.Create(run.State.Newest.Nodes.Find(primary.Node)!));
         Until(run, _ => run.State.Newest.Jobs.Values.All(job => !job.IsOpen));
         Assert.All(run.State.Newest.Jobs.Values, job => Assert.Equal(JobState.Done, job.State));
         Assert.Equal(InstanceRole.Follower, run.State.Newest.Running.Assignments.Find(primary.Instance)!.Role);
         Assert.NotEqual(primary.Node, PrimaryOf(run).Node);
-        run.Pass(20_000);
-        RequireWhole(run);
+        run.Advance(20_000);
+        RequireRecovered(run);
     });
 
     [Fact]
-    public void A_primary_that_moves_lets_another_copy_take_over_first() => Each(run =>
+    public void A_primary_that_moves_lets_another_copy_take_over_first() => ForEachSeed(run =>
     {
         var primary = PrimaryOf(run);
-        var subjects = Yielding.Others(run.State.Newest, primary).Prepend(primary.Instance).Select(JobRules.SubjectOf);
-        Put(run, MoveJob.Of(primary.Instance, to: null) with { Subjects = [.. subjects] });
+        var subjects = AutomaticSwitchovers.OtherReplicas(run.State.Newest, primary).Prepend(primary.Instance).Select(JobRules.SubjectOf);
+        Put(run, MoveJob.Create(primary.Instance, to: null) with { Subjects = [.. subjects] });
         Until(run, job => !job.IsOpen);
         Assert.Equal(JobState.Done, Newest(run).State);
         var moved = run.State.Newest.Running.Assignments.Find(primary.Instance)!;
         Assert.Equal((InstanceRole.Follower, true), (moved.Role, moved.Node != primary.Node));
-        run.Pass(20_000);
-        RequireWhole(run);
+        run.Advance(20_000);
+        RequireRecovered(run);
     });
 
     [Fact]
-    public void A_primary_that_is_surplus_lets_a_copy_that_stays_take_over_first() => Each(run =>
+    public void A_primary_that_is_surplus_lets_a_copy_that_stays_take_over_first() => ForEachSeed(run =>
     {
         var copies = run.State.Newest.Running.Assignments.CopiesOf(PrimaryOf(run).Instance).ToList();
-        Put(run, SwitchoverJob.Of(copies[0].Instance, copies.Skip(1).Select(copy => copy.Instance), $"n{run.Nodes.Single(node => node.Id == copies[2].Node).Number}"));
+        Put(run, SwitchoverJob.Create(copies[0].Instance, copies.Skip(1).Select(copy => copy.Instance), $"n{run.Nodes.Single(node => node.Id == copies[2].Node).Number}"));
         Until(run, job => !job.IsOpen);
         Assert.Equal(copies[2].Instance, PrimaryOf(run).Instance);
 
@@ -185,28 +185,28 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         for (var waited = 0; run.State.Newest.Running.Assignments.Count > Spec.Count; waited += 100)
         {
             Assert.True(waited < 120_000, $"{Newest(run)}");
-            run.Pass(100);
+            run.Advance(100);
         }
 
-        run.Pass(20_000);
-        Assert.All(run.State.Newest.Running.Assignments.All, held => Assert.Equal((0, InstanceRole.Alone, held.Node), (held.Instance.Copy, held.Role, run.Running(held.Instance).Single().Id)));
+        run.Advance(20_000);
+        Assert.All(run.State.Newest.Running.Assignments.All, assignment => Assert.Equal((0, InstanceRole.Alone, assignment.Node), (assignment.Instance.Copy, assignment.Role, run.Running(assignment.Instance).Single().Id)));
     });
 
-    private static void Each(Action<ComponentRun> live)
+    private static void ForEachSeed(Action<ComponentRun> scenario)
     {
         for (var seed = 1UL; seed <= 3; seed++)
         {
             var run = new ComponentRun(seed, 5, drift: 0.02, isCalm: true) { Writes = true };
             try
             {
-                run.Raise();
+                run.RaiseVersion();
                 run.Put(Spec);
-                run.Pass(12_000);
-                live(run);
+                run.Advance(12_000);
+                scenario(run);
             }
             catch (Exception failure)
             {
-                throw new SimulationException($"{failure.Message}\nSEED={seed}\n{string.Join('\n', run.Notes.TakeLast(60))}", failure);
+                throw new SimulationException($"{failure.Message}\nSEED={seed}\n{string.Join('\n', run.LogLines.TakeLast(60))}", failure);
             }
         }
     }
@@ -238,11 +238,11 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         for (var seed = 1UL; seed <= 3; seed++)
         {
             var run = new ComponentRun(seed, 5, drift: 0.02, isCalm: true);
-            run.Raise();
+            run.RaiseVersion();
             run.Put(Spec);
-            run.Pass(12_000);
+            run.Advance(12_000);
             var copies = run.State.Newest.Running.Assignments.CopiesOf(new InstanceId("db", 0)).OrderBy(copy => copy.Role == InstanceRole.Follower).ToList();
-            Put(run, RestoreJob.Of(copies.Select(copy => copy.Instance), "0123456789abcdef", isTest: false));
+            Put(run, RestoreJob.Create(copies.Select(copy => copy.Instance), "0123456789abcdef", isTest: false));
             Until(run, job => job.Step == step || !job.IsOpen);
             LosePower(run, who switch
             {
@@ -254,7 +254,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
             if (who == "nobody")
             {
                 Assert.True(Newest(run).State == JobState.Done, Newest(run).Message);
-                Assert.Equal(3, run.Notes.Count(note => note.Contains("begins to put", StringComparison.Ordinal)));
+                Assert.Equal(3, run.LogLines.Count(line => line.Contains("begins to put", StringComparison.Ordinal)));
                 Assert.Equal(copies[0].Instance, run.State.Newest.Running.Assignments.PrimaryOf(copies[0].Instance)!.Instance);
             }
         }
@@ -264,41 +264,41 @@ public sealed class ReplicaTests(ITestOutputHelper output)
     private static void LosePower(ComponentRun run, SimNode? victim)
     {
         victim?.CutPower();
-        run.Pass(8_000);
+        run.Advance(8_000);
         if (victim is { IsUp: false })
         {
             victim.Start();
         }
 
         Until(run, job => !job.IsOpen);
-        run.Pass(20_000);
-        RequireWhole(run);
+        run.Advance(20_000);
+        RequireRecovered(run);
     }
 
     private static Job Newest(ComponentRun run) => run.State.Newest.Jobs.Values.Last();
 
     private static void Put(ComponentRun run, Job job) =>
-        Assert.Equal("ok", run.Commit(new CommandEnvelope { Cause = "test", PutJob = JobRecords.Of(new JobChange(job, [])) }).Reply.Code);
+        Assert.Equal("ok", run.Commit(new CommandEnvelope { Cause = "test", PutJob = JobRecords.ToProto(new JobChange(job, [])) }).Reply.Code);
 
-    private static void Until(ComponentRun run, Func<Job, bool> isSo)
+    private static void Until(ComponentRun run, Func<Job, bool> condition)
     {
-        for (var waited = 0; !isSo(Newest(run)); waited += 10)
+        for (var waited = 0; !condition(Newest(run)); waited += 10)
         {
-            Assert.True(waited < 400_000, $"{Newest(run)}\n{string.Join('\n', run.Notes.TakeLast(40))}");
-            run.Pass(10);
+            Assert.True(waited < 400_000, $"{Newest(run)}\n{string.Join('\n', run.LogLines.TakeLast(40))}");
+            run.Advance(10);
         }
     }
 
     /// <returns>How often an instance got a new primary.</returns>
-    private static long Live(ComponentRun run)
+    private static long RunScenario(ComponentRun run)
     {
-        run.Raise();
+        run.RaiseVersion();
         run.Put(Spec);
-        run.Pass(8_000);
+        run.Advance(8_000);
         for (var i = 0; i < 8; i++)
         {
-            ComponentTests.Befall(run);
-            run.Pass(run.Next(9_000));
+            ComponentTests.InjectFault(run);
+            run.Advance(run.Next(9_000));
             if (run.Next(2) == 0)
             {
                 ComponentTests.Heal(run);
@@ -308,13 +308,13 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         ComponentTests.Heal(run);
         run.SetDeadTimeout(DeadMs);
         run.IsCalm = true;
-        run.Pass(25_000);
+        run.Advance(25_000);
         ComponentTests.Heal(run);
-        run.Pass(20_000);
-        return RequireWhole(run);
+        run.Advance(20_000);
+        return RequireRecovered(run);
     }
 
-    internal static long RequireWhole(ComponentRun run)
+    internal static long RequireRecovered(ComponentRun run)
     {
         var copies = run.State.Newest.Running.Assignments.All.ToList();
         foreach (var copy in copies)

@@ -47,7 +47,7 @@ internal sealed class ReplicatedState : IRecords
 
     public CommandReply? FindReply(RequestId id) => null;
 
-    public KeptEvent? OldestEvent(int number) => null;
+    public RetainedEvent? OldestEvent(int number) => null;
 
     public RequestId? OldestRequest(int number) => null;
 

@@ -20,7 +20,7 @@ public sealed class ReplicationTests(ITestOutputHelper output)
         var writes = 0L;
         for (var seed = 1UL; seed <= Seeds; seed++)
         {
-            writes += Live(seed, CommandVersions.Known);
+            writes += RunScenario(seed, CommandVersions.Known);
         }
 
         output.WriteLine($"{writes} writes");
@@ -31,52 +31,52 @@ public sealed class ReplicationTests(ITestOutputHelper output)
     /// over without the others.
     /// </summary>
     [Fact]
-    public void Nodes_of_release_0_2_lose_some() => Assert.Contains(
+    public void Nodes_of_release_0_2_lose_acknowledged_writes() => Assert.Contains(
         "others were acknowledged",
-        Assert.ThrowsAny<SimulationException>(() => Enumerable.Range(1, (int)Seeds).ToList().ForEach(seed => Live((ulong)seed, CommandVersions.Second))).Message, StringComparison.Ordinal);
+        Assert.ThrowsAny<SimulationException>(() => Enumerable.Range(1, (int)Seeds).ToList().ForEach(seed => RunScenario((ulong)seed, CommandVersions.Second))).Message, StringComparison.Ordinal);
 
     /// <returns>The number of writes made.</returns>
-    private static long Live(ulong seed, uint version)
+    private static long RunScenario(ulong seed, uint version)
     {
         var run = new ComponentRun(seed, 3 + (int)(seed % 3), drift: 0.02, isCalm: true);
         run.Replication = new SimReplication(run);
         try
         {
-            run.Raise(version);
+            run.RaiseVersion(version);
             run.Put(Spec);
-            run.Pass(12_000);
+            run.Advance(12_000);
             for (var i = 0; i < 6; i++)
             {
-                CutSome(run);
+                CutPowerToSome(run);
             }
 
-            run.Pass(25_000);
-            ReplicaTests.RequireWhole(run);
+            run.Advance(25_000);
+            ReplicaTests.RequireRecovered(run);
             return run.Replication.Last;
         }
         catch (Exception failure)
         {
-            throw new SimulationException($"{failure.Message}\nSEED={seed}\n{string.Join('\n', run.Notes.TakeLast(80))}", failure);
+            throw new SimulationException($"{failure.Message}\nSEED={seed}\n{string.Join('\n', run.LogLines.TakeLast(80))}", failure);
         }
     }
 
-    private static void CutSome(ComponentRun run)
+    private static void CutPowerToSome(ComponentRun run)
     {
         var isAll = run.Next(3) == 0;
         foreach (var node in run.Nodes.Where(_ => isAll || run.Next(3) == 0).ToList())
         {
-            run.Note($"n{node.Number} loses its power");
+            run.Log($"n{node.Number} loses its power");
             node.CutPower();
-            run.Pass(isAll ? 1 : run.Next(4_000));
+            run.Advance(isAll ? 1 : run.Next(4_000));
         }
 
         foreach (var node in run.Nodes.Where(node => !node.IsUp).OrderBy(_ => run.Next(100)).ToList())
         {
-            run.Pass(run.Next(15_000));
-            run.Note($"n{node.Number} is back");
+            run.Advance(run.Next(15_000));
+            run.Log($"n{node.Number} is back");
             node.Start();
         }
 
-        run.Pass(run.Next(10_000));
+        run.Advance(run.Next(10_000));
     }
 }

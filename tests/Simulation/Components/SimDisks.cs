@@ -11,7 +11,7 @@ internal sealed class SimDisks
 {
     public Dictionary<InstanceId, (long Written, long Job)> Homes { get; } = [];
 
-    public Dictionary<(InstanceId Instance, long Job), long> Arriving { get; } = [];
+    public Dictionary<(InstanceId Instance, long Job), long> Staged { get; } = [];
 
     /// <summary>
     /// For each standby: its number of writes, its snapshot time, and the job that is turning it into the home.
@@ -26,30 +26,30 @@ internal sealed class SimDisks
 
     /// <summary>Applies the same rule as the agent does when it prepares a home.</summary>
     /// <returns>False if the assignment's data is not on this disk (invariant 11).</returns>
-    public bool Make(Assignment order)
+    public bool PrepareHome(Assignment assignment)
     {
-        if (Arriving.Remove((order.Instance, order.HomeJob), out var written))
+        if (Staged.Remove((assignment.Instance, assignment.HomeJob), out var written))
         {
-            Homes[order.Instance] = (written, order.HomeJob);
+            Homes[assignment.Instance] = (written, assignment.HomeJob);
         }
 
-        if (order.HomeJob > 0 && Standbys.TryGetValue(order.Instance, out var standby) && standby.Job == order.HomeJob)
+        if (assignment.HomeJob > 0 && Standbys.TryGetValue(assignment.Instance, out var standby) && standby.Job == assignment.HomeJob)
         {
-            Standbys.Remove(order.Instance);
-            Homes[order.Instance] = (standby.Written, order.HomeJob);
-            TakenFromStandby?.Invoke(order.Instance, standby.Written);
+            Standbys.Remove(assignment.Instance);
+            Homes[assignment.Instance] = (standby.Written, assignment.HomeJob);
+            TakenFromStandby?.Invoke(assignment.Instance, standby.Written);
         }
 
-        if (!order.HomeMade)
+        if (!assignment.HomeMade)
         {
-            Homes.TryAdd(order.Instance, (0, 0));
+            Homes.TryAdd(assignment.Instance, (0, 0));
         }
 
-        return Homes.TryGetValue(order.Instance, out var home) && CopyPolicy.MayStartFromHome(order, home.Job, order.Generation);
+        return Homes.TryGetValue(assignment.Instance, out var home) && CopyPolicy.MayStartFromHome(assignment, home.Job, assignment.Generation);
     }
 
     /// <summary>As the agent's <c>CopyRetention</c>: what was given away is no home any more, and what never became one is deleted.</summary>
-    public void Tidy(ClusterState state, NodeId self)
+    public void CleanUp(ClusterState state, NodeId self)
     {
         foreach (var instance in Homes.Where(home => CopyPolicy.GivenAwayBy(state, self, home.Key, home.Value.Job) is not null).Select(home => home.Key).ToList())
         {
@@ -61,9 +61,9 @@ internal sealed class SimDisks
             Standbys[instance] = standby with { Job = 0 };
         }
 
-        foreach (var copy in Arriving.Keys.Where(copy => CopyPolicy.IsAbandoned(state, self, copy.Instance, copy.Job)).ToList())
+        foreach (var copy in Staged.Keys.Where(copy => CopyPolicy.IsAbandoned(state, self, copy.Instance, copy.Job)).ToList())
         {
-            Arriving.Remove(copy);
+            Staged.Remove(copy);
         }
     }
 }

@@ -29,17 +29,17 @@ internal sealed class SimGuard
         _primaries.Add((instance, run));
     }
 
-    public DriverInstance Start(StartOrder order, long bootMs)
+    public DriverInstance Start(StartRequest request, long bootMs)
     {
         Starts++;
-        SimulationException.Require(Alive.All(other => other.Instance != order.Instance || other.Run == order.Run), $"a second run of {order.Instance} is asked for while one lives");
-        if (order.Environment.GetValueOrDefault(InstanceVariables.Role) == InstanceRole.Primary.Word())
+        SimulationException.Require(Alive.All(other => other.Instance != request.Instance || other.Run == request.Run), $"a second run of {request.Instance} is asked for while one lives");
+        if (request.Environment.GetValueOrDefault(InstanceVariables.Role) == InstanceRole.Primary.Word())
         {
-            _primaries.Add((order.Instance, order.Run));
+            _primaries.Add((request.Instance, request.Run));
         }
 
-        var run = new DriverInstance(order.Instance, order.Generation, order.Run, order.SpecVersion, order.Restart, 1, bootMs, order.LeaseEndBootMs, null);
-        return _runs.TryAdd((order.Instance, order.Run), run) ? run : _runs[(order.Instance, order.Run)];
+        var run = new DriverInstance(request.Instance, request.Generation, request.Run, request.SpecVersion, request.Restart, 1, bootMs, request.LeaseEndBootMs, null);
+        return _runs.TryAdd((request.Instance, request.Run), run) ? run : _runs[(request.Instance, request.Run)];
     }
 
     public void SetLease(InstanceId instance, long run, long endBootMs)

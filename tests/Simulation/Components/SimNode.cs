@@ -16,20 +16,20 @@ internal sealed class SimNode
     private readonly List<SimGuard> _orphans = [];
     private readonly SimCopies _copies;
     private AgentCore? _agent;
-    private int _life;
+    private int _incarnation;
 
     public SimNode(ComponentRun run, int number, double rate)
     {
         (_run, Number, Rate, Id) = (run, number, rate, new NodeId($"id-n{number}"));
-        Disk = new SimDisks { TakenFromStandby = run.Checks.GiveUp };
-        (Overseer, _copies) = (new SimOverseer(run, this, Later), new SimCopies(run, this, Later));
+        Disk = new SimDisks { TakenFromStandby = run.Checks.AcceptLoss };
+        (LeaderLoop, _copies) = (new SimLeaderLoop(run, this, Later), new SimCopies(run, this, Later));
         Storage = new CountingStorage(run, this);
     }
 
     public int Number { get; }
 
     /// <summary>The command version of the installed pryvd.</summary>
-    public uint Knows { get; set; } = Pryvd.Commands.CommandVersions.Known;
+    public uint CommandVersion { get; set; } = Pryvd.Commands.CommandVersions.Known;
 
     /// <summary>The speed of the machine's clock relative to simulated time.</summary>
     public double Rate { get; }
@@ -40,7 +40,7 @@ internal sealed class SimNode
 
     public SimDisks Disk { get; }
 
-    public SimOverseer Overseer { get; }
+    public SimLeaderLoop LeaderLoop { get; }
 
     /// <summary>Replaced only before the daemon starts for the first time.</summary>
     public INodeStorage Storage { get; set; }
@@ -52,7 +52,7 @@ internal sealed class SimNode
     public bool IsOffForGood { get; set; }
 
     /// <summary>During a shutdown: the agent has stopped all instances and the leader knows it.</summary>
-    public bool HasStoppedAll => _agent is { HasEnded: true };
+    public bool HasStoppedAll => _agent is { IsShutdownComplete: true };
 
     /// <summary>All runs on the machine, including those of orphaned guards.</summary>
     public IEnumerable<DriverInstance> Alive => Guard.Alive.Concat(_orphans.SelectMany(guard => guard.Alive));
@@ -75,14 +75,14 @@ internal sealed class SimNode
     /// <summary>The state as far as this node has applied it.</summary>
     public ClusterState State => _run.State.At(Applied);
 
-    private long BootMs => 1_000_000 + (long)(_run.Heart.Now * Rate);
+    private long BootMs => 1_000_000 + (long)(_run.Scheduler.Now * Rate);
 
     /// <summary>Starts the daemon, which adopts the existing runs.</summary>
     public void Start()
     {
-        _life++;
-        _agent = new AgentCore(new AgentSelf(Id, $"{Id}-{_life}", $"n{Number}", "dc1", "10.0.0.1", "/s", new AgentPaths("/d")), Memory);
-        Overseer.Start();
+        _incarnation++;
+        _agent = new AgentCore(new AgentSelf(Id, $"{Id}-{_incarnation}", $"n{Number}", "dc1", "10.0.0.1", "/s", new AgentPaths("/d")), Memory);
+        LeaderLoop.Start();
         Measure();
         Follow();
         Storage.Start();
@@ -94,7 +94,7 @@ internal sealed class SimNode
     public void KillDaemon()
     {
         _agent = null;
-        Overseer.KillDaemon();
+        LeaderLoop.KillDaemon();
         Storage.KillDaemon();
     }
 
@@ -102,14 +102,14 @@ internal sealed class SimNode
     /// Stops the daemon as planned and restarts it later. The daemon stops even if the leader does not acknowledge the planned
     /// stop.
     /// </summary>
-    public void RestartAsPlanned(int awayMs)
+    public void RestartAsPlanned(int downtimeMs)
     {
         ToAgent(new AgentEvent.StopPlanned());
         Later(_run.IsCalm ? 3_000 : _run.Delay(3_000), () =>
         {
             KillDaemon();
-            _run.Note($"n{Number} is stopped as planned for {awayMs} ms");
-            _run.Heart.After(awayMs, () =>
+            _run.Log($"n{Number} is stopped as planned for {downtimeMs} ms");
+            _run.Scheduler.After(downtimeMs, () =>
             {
                 if (!IsUp)
                 {
@@ -120,25 +120,25 @@ internal sealed class SimNode
     }
 
     /// <summary>Reboots the machine. Its daemon has ten seconds to notify the cluster and stop the instances.</summary>
-    /// <param name="awayMs">How long the machine stays off.</param>
+    /// <param name="downtimeMs">How long the machine stays off.</param>
     /// <param name="back">Called when the machine is on again.</param>
-    public void Reboot(int awayMs, Action? back = null)
+    public void Reboot(int downtimeMs, Action? back = null)
     {
-        ToAgent(new AgentEvent.MachineEnds());
-        _run.Note($"n{Number} goes down for {awayMs} ms");
-        PowerOff(_run.Heart.Now + 10_000, awayMs, back);
+        ToAgent(new AgentEvent.MachineShutdown());
+        _run.Log($"n{Number} goes down for {downtimeMs} ms");
+        PowerOff(_run.Scheduler.Now + 10_000, downtimeMs, back);
     }
 
-    private void PowerOff(long latest, int awayMs, Action? back) => _run.Heart.After(10, () =>
+    private void PowerOff(long latest, int downtimeMs, Action? back) => _run.Scheduler.After(10, () =>
     {
-        if (_agent is { HasEnded: false } && _run.Heart.Now < latest)
+        if (_agent is { IsShutdownComplete: false } && _run.Scheduler.Now < latest)
         {
-            PowerOff(latest, awayMs, back);
+            PowerOff(latest, downtimeMs, back);
             return;
         }
 
         CutPower();
-        _run.Heart.After(awayMs, () =>
+        _run.Scheduler.After(downtimeMs, () =>
         {
             back?.Invoke();
             if (!IsUp)
@@ -168,10 +168,10 @@ internal sealed class SimNode
 
     public void Lead()
     {
-        Overseer.Lead();
+        LeaderLoop.Lead();
         Applied = _run.State.Last;
         Follow();
-        Overseer.Hear(new OverseerEvent.Led(_run.State.At(Applied), Applied, Epoch.First));
+        LeaderLoop.Handle(new LeaderEvent.LeadershipGained(_run.State.At(Applied), Applied, Epoch.First));
     }
 
     /// <summary>Applies the log up to an index.</summary>
@@ -203,17 +203,17 @@ internal sealed class SimNode
             ToAgent(new AgentEvent.Tick());
         }
 
-        Overseer.Tick();
+        LeaderLoop.Tick();
     }
 
-    public void ToAgent(AgentEvent happened)
+    public void ToAgent(AgentEvent input)
     {
         if (_agent is not { } agent)
         {
             return;
         }
 
-        foreach (var effect in agent.Step(happened, BootMs))
+        foreach (var effect in agent.Step(input, BootMs))
         {
             Do(effect);
         }
@@ -222,9 +222,9 @@ internal sealed class SimNode
     private void Follow()
     {
         Storage.Look(_run.State.At(Applied));
-        _copies.Look(_run.State.At(Applied));
-        ToAgent(new AgentEvent.OrdersChanged(Orders.Of(_run.State.At(Applied), Id, Epoch.First, Applied)));
-        Overseer.Hear(new OverseerEvent.Changed(_run.State.At(Applied), Applied));
+        _copies.OnStateChanged(_run.State.At(Applied));
+        ToAgent(new AgentEvent.AssignmentsChanged(NodeAssignments.FromState(_run.State.At(Applied), Id, Epoch.First, Applied)));
+        LeaderLoop.Handle(new LeaderEvent.Changed(_run.State.At(Applied), Applied));
     }
 
     /// <summary>
@@ -232,14 +232,14 @@ internal sealed class SimNode
     /// </summary>
     public void Later(int ms, Action action)
     {
-        var life = _life;
-        _run.Heart.After(ms, () =>
+        var incarnation = _incarnation;
+        _run.Scheduler.After(ms, () =>
         {
             if (IsFrozen)
             {
                 Later(10, action);
             }
-            else if (life == _life && IsUp)
+            else if (incarnation == _incarnation && IsUp)
             {
                 action();
             }
@@ -250,20 +250,20 @@ internal sealed class SimNode
     {
         switch (effect)
         {
-            case AgentEffect.Remember remember: Memory = remember.Memory; break;
+            case AgentEffect.PersistMemory remember: Memory = remember.Memory; break;
             case AgentEffect.ListRuns: Later(_run.Delay(5), () => ToAgent(new AgentEvent.RunsListed(Guard.All))); break;
-            case AgentEffect.MakeVersion make: Later(_run.Delay(20), () => ToAgent(new AgentEvent.VersionMade(make.Key))); break;
-            case AgentEffect.MakeFolder make: Later(_run.Delay(5), () => Storage.MakeFolder(make.Assignment)); break;
-            case AgentEffect.Start start: Later(_run.Delay(10), () => Begin(start.Order)); break;
-            case AgentEffect.Stop stop: Later(_run.Delay(3_000), () => End(stop)); break;
+            case AgentEffect.InstallVersion make: Later(_run.Delay(20), () => ToAgent(new AgentEvent.VersionInstalled(make.Key))); break;
+            case AgentEffect.CreateFolder make: Later(_run.Delay(5), () => Storage.MakeFolder(make.Assignment)); break;
+            case AgentEffect.Start start: Later(_run.Delay(10), () => StartRun(start.Request)); break;
+            case AgentEffect.Stop stop: Later(_run.Delay(3_000), () => StopRun(stop)); break;
             case AgentEffect.SetLease lease: Later(_run.Delay(20), () => Guard.SetLease(lease.Instance, lease.Run, lease.LeaseEndBootMs)); break;
             case AgentEffect.ShortenLease lease: Later(_run.Delay(20), () => Guard.ShortenLease(lease.Instance, lease.Run, lease.LeaseEndBootMs)); break;
             case AgentEffect.Configure configure: _copies.Follow(_run.State.At(Applied), configure.Assignment); break;
-            case AgentEffect.Follow follow: _copies.Take(follow); break;
-            case AgentEffect.ChangeRole change: _copies.Take(change); break;
-            case AgentEffect.CleanUp gone: _copies.Leave(gone.Instance); break;
+            case AgentEffect.Follow follow: _copies.Handle(follow); break;
+            case AgentEffect.ChangeRole change: _copies.Handle(change); break;
+            case AgentEffect.CleanUp cleanUp: _copies.Leave(cleanUp.Instance); break;
             case AgentEffect.Forget forget: Guard.Forget(forget.Instance, forget.Run); break;
-            case AgentEffect.Watch watch: Later(MeasuredMs, () => ToAgent(new AgentEvent.CheckTurned(watch.Run.Instance, watch.Run.Run, !watch.Assignment.Spec.Command.Contains(ComponentRun.Unhealthy), ""))); break;
+            case AgentEffect.Watch watch: Later(MeasuredMs, () => ToAgent(new AgentEvent.HealthChanged(watch.Run.Instance, watch.Run.Run, !watch.Assignment.Spec.Command.Contains(ComponentRun.Unhealthy), ""))); break;
             case AgentEffect.Verify verify: Later(MeasuredMs, () => ToAgent(new AgentEvent.Verified(verify.Run.Instance, verify.Run.Run, verify.Assignment.Spec.Command.Contains(ComponentRun.Unverified) ? "it is wrong" : null))); break;
             case AgentEffect.Thaw thaw: Later(_run.Delay(600), () => Storage.Thaw(thaw)); break;
             case AgentEffect.Report report: Report(report); break;
@@ -271,11 +271,11 @@ internal sealed class SimNode
         }
     }
 
-    private void Begin(StartOrder order)
+    private void StartRun(StartRequest assignment)
     {
-        var run = Guard.Start(order, BootMs);
-        Storage.OnStarted(order);
-        _run.Note($"n{Number} starts {order.Instance} generation {order.Generation}");
+        var run = Guard.Start(assignment, BootMs);
+        Storage.OnStarted(assignment);
+        _run.Log($"n{Number} starts {assignment.Instance} generation {assignment.Generation}");
         ToAgent(new AgentEvent.Started(run));
     }
 
@@ -291,7 +291,7 @@ internal sealed class SimNode
     /// <summary>Sets the replica of a stopped daemon to the newest state, as a snapshot from the leader does.</summary>
     public void InstallSnapshot() => Applied = _run.State.Last;
 
-    private void End(AgentEffect.Stop stop)
+    private void StopRun(AgentEffect.Stop stop)
     {
         if (Guard.End(stop.Instance, stop.Run, RunEndCause.Stopped, BootMs) is { } ended)
         {
@@ -304,7 +304,7 @@ internal sealed class SimNode
         var sequence = report.Message.Sequence;
         Storage.AddTo(report.Message);
         var isAnswered = false;
-        Later(report.PatienceMs, () =>
+        Later(report.TimeoutMs, () =>
         {
             if (!isAnswered)
             {

@@ -10,8 +10,8 @@ namespace Simulation.Components;
 /// </summary>
 internal sealed class SimReplication(ComponentRun run)
 {
-    private const int WriteEachMs = 20;
-    private const int AskEachMs = 500;
+    private const int WriteIntervalMs = 20;
+    private const int PositionIntervalMs = 500;
 
     private readonly Dictionary<(int Node, InstanceId Instance), (ImmutableList<long> Writes, bool IsOfPrimary)> _data = [];
     private readonly Dictionary<InstanceId, ImmutableList<long>> _acknowledged = [];
@@ -20,11 +20,11 @@ internal sealed class SimReplication(ComponentRun run)
     public long Last { get; private set; }
 
     /// <summary>Simulates an operator who accepts the loss of writes that the next primary lacks.</summary>
-    public void GiveUp(InstanceId instance) => _acknowledged.Remove(instance.First);
+    public void AcceptLoss(InstanceId instance) => _acknowledged.Remove(instance.First);
 
     public void Tick()
     {
-        if (run.Heart.Now % WriteEachMs != 0)
+        if (run.Scheduler.Now % WriteIntervalMs != 0)
         {
             return;
         }
@@ -32,9 +32,9 @@ internal sealed class SimReplication(ComponentRun run)
         foreach (var node in run.Nodes.Where(node => !node.IsFrozen))
         {
             node.Primaries.ToList().ForEach(instance => Write(node, instance));
-            if (node.IsUp && run.Heart.Now % AskEachMs == 0)
+            if (node.IsUp && run.Scheduler.Now % PositionIntervalMs == 0)
             {
-                Ask(node);
+                ReportPositions(node);
             }
         }
     }
@@ -61,13 +61,13 @@ internal sealed class SimReplication(ComponentRun run)
     /// <summary>
     /// A previous primary may have writes that no other replica has, so it cannot take over until it has followed again.
     /// </summary>
-    private void Ask(SimNode node)
+    private void ReportPositions(SimNode node)
     {
         foreach (var copy in run.State.At(node.Applied).Running.Assignments.On(node.Id).Where(copy => copy.Role != InstanceRole.Alone).ToList())
         {
             var (writes, isOfPrimary) = DataOf(node, copy.Instance);
-            var canSay = copy.Role == InstanceRole.Primary || (!isOfPrimary && node.Alive.Any(alive => alive.Instance == copy.Instance));
-            node.ToAgent(new AgentEvent.PositionRead(copy.Instance, new Position(copy.Generation, node.Applied.Value, canSay ? writes.Count : null), copy.Role == InstanceRole.Follower));
+            var hasPosition = copy.Role == InstanceRole.Primary || (!isOfPrimary && node.Alive.Any(alive => alive.Instance == copy.Instance));
+            node.ToAgent(new AgentEvent.PositionRead(copy.Instance, new ReplicaPosition(copy.Generation, node.Applied.Value, hasPosition ? writes.Count : null), copy.Role == InstanceRole.Follower));
         }
     }
 

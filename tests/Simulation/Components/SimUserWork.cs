@@ -10,8 +10,8 @@ namespace Simulation.Components;
 /// <param name="end">Called with the result.</param>
 internal sealed class SimUserWork(ComponentRun run, SimNode node, Action<int, Action> later, Func<bool> isWanted, Action<WorkState, string> end)
 {
-    private const int MostTries = 10;
-    private const int PauseMs = 1_000;
+    private const int MaxAttempts = 10;
+    private const int RetryDelayMs = 1_000;
 
     public void Do(Job job, JobWork work)
     {
@@ -22,9 +22,9 @@ internal sealed class SimUserWork(ComponentRun run, SimNode node, Action<int, Ac
             return;
         }
 
-        var words = work.Command.Split(' ');
-        _ = InstanceId.TryParse(words[1], out var side);
-        Later(() => Run(words[0], side));
+        var arguments = work.Command.Split(' ');
+        _ = InstanceId.TryParse(arguments[1], out var side);
+        Later(() => Run(arguments[0], side));
     }
 
     private void Run(string hook, InstanceId side)
@@ -45,29 +45,29 @@ internal sealed class SimUserWork(ComponentRun run, SimNode node, Action<int, Ac
     private void Export(Job job, UserMove move, int tries) => Later(() =>
     {
         var source = run.Nodes.Single(other => other.Id == run.State.Newest.Running.Assignments.Find(move.From)!.Node);
-        if (source is not { IsUp: true, IsFrozen: false } || run.State.At(source.Applied).Jobs.GetValueOrDefault(job.Id) is not { } known || UserMoveJob.Read(known)?.IsLast != move.IsLast)
+        if (source is not { IsUp: true, IsFrozen: false } || run.State.At(source.Applied).Jobs.GetValueOrDefault(job.Id) is not { } known || UserMoveJob.Read(known)?.IsFinalPass != move.IsFinalPass)
         {
-            if (tries == MostTries)
+            if (tries == MaxAttempts)
             {
                 end(WorkState.Failed, "the other machine does not answer");
                 return;
             }
 
-            later(PauseMs, () => Export(job, move, tries + 1));
+            later(RetryDelayMs, () => Export(job, move, tries + 1));
             return;
         }
 
         var data = source.Disk.Users[move.From];
-        source.Disk.Users[move.From] = data with { IsFrozen = data.IsFrozen || move.IsLast };
+        source.Disk.Users[move.From] = data with { IsFrozen = data.IsFrozen || move.IsFinalPass };
         Later(() => Import(move, data.Events));
     });
 
     /// <summary>Imports the events after the cursor.</summary>
     private void Import(UserMove move, IReadOnlyList<int> events)
     {
-        var mark = move.Mark.Length == 0 ? 0 : int.Parse(move.Mark, CultureInfo.InvariantCulture);
+        var cursor = move.Cursor.Length == 0 ? 0 : int.Parse(move.Cursor, CultureInfo.InvariantCulture);
         var there = node.Disk.Users.GetValueOrDefault(move.To)?.Events ?? [];
-        node.Disk.Users[move.To] = new SimUser([.. there.Take(mark), .. events.Skip(mark)], IsFrozen: true);
+        node.Disk.Users[move.To] = new SimUser([.. there.Take(cursor), .. events.Skip(cursor)], IsFrozen: true);
         end(WorkState.Done, $"{events.Count}");
     }
 

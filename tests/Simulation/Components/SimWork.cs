@@ -13,7 +13,7 @@ namespace Simulation.Components;
 /// </summary>
 internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action> later)
 {
-    private const int LastPatienceMs = 15_000;
+    private const int FinalCopyTimeoutMs = 15_000;
 
     private readonly SortedDictionary<string, (WorkState State, string Detail)> _all = new(StringComparer.Ordinal);
     private readonly HashSet<string> _inDaemon = [];
@@ -26,35 +26,35 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
         select new WorkReport { Id = item.Work.Id, State = _all[item.Work.Id].State.Word(), Detail = _all[item.Work.Id].Detail };
 
     /// <summary>Called after a newer state was applied.</summary>
-    public void Look(ClusterState state)
+    public void OnStateChanged(ClusterState state)
     {
         foreach (var (job, work) in JobWork.For(state, node.Id))
         {
             if (work.Action is JobWork.Copy or JobWork.Take or JobWork.UserCopy or JobWork.UserHook)
             {
-                Inside(state.Jobs[job], work);
+                RunInDaemon(state.Jobs[job], work);
             }
             else if (_all.TryAdd(work.Id, (WorkState.Running, "")))
             {
-                Begin(work);
+                StartExternal(work);
             }
         }
     }
 
-    private void Begin(JobWork work)
+    private void StartExternal(JobWork work)
     {
-        run.Note($"n{node.Number} begins to {work.Action} for work {work.Id}");
+        run.Log($"n{node.Number} begins to {work.Action} for work {work.Id}");
         if (work.Action == JobWork.Reboot)
         {
             node.Reboot(2_000, () => End(work, WorkState.Done));
         }
         else
         {
-            run.Heart.After(run.Delay(3_000), () => End(work, WorkState.Done));
+            run.Scheduler.After(run.Delay(3_000), () => End(work, WorkState.Done));
         }
     }
 
-    private void Inside(Job job, JobWork work)
+    private void RunInDaemon(Job job, JobWork work)
     {
         if (!IsRunning(work))
         {
@@ -68,14 +68,14 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
         else if (_inDaemon.Add(work.Id))
         {
             _all[work.Id] = (WorkState.Running, "");
-            run.Note($"n{node.Number} begins to {work.Action} {work.Command} for job {job.Id}");
+            run.Log($"n{node.Number} begins to {work.Action} {work.Command} for job {job.Id}");
             if (work.Action == JobWork.Take)
             {
                 later(run.Delay(300), () => Take(job, work));
             }
             else if (work.Action == JobWork.Copy)
             {
-                Copy(job, work, run.Heart.Now);
+                Copy(job, work, run.Scheduler.Now);
             }
             else
             {
@@ -97,11 +97,11 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
             return;
         }
 
-        if (work.Command == MoveJob.Last && run.Heart.Now - since > LastPatienceMs)
+        if (work.Command == MoveJob.FinalPass && run.Scheduler.Now - since > FinalCopyTimeoutMs)
         {
             End(work, WorkState.Failed);
         }
-        else if (source is not { IsUp: true, IsFrozen: false } || !Gives(source, job, work, instance))
+        else if (source is not { IsUp: true, IsFrozen: false } || !CanServeCopy(source, job, work, instance))
         {
             Copy(job, work, since);
         }
@@ -111,7 +111,7 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
             var data = source.Disk.Homes[instance];
             later(run.Delay(500), () =>
             {
-                node.Disk.Arriving[(instance, job.Id)] = data.Written;
+                node.Disk.Staged[(instance, job.Id)] = data.Written;
                 End(work, WorkState.Done);
             });
         }
@@ -130,14 +130,14 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
         End(work, WorkState.Done, $"{standby.MomentMs}");
     }
 
-    private bool Gives(SimNode source, Job job, JobWork work, InstanceId instance)
+    private bool CanServeCopy(SimNode source, Job job, JobWork work, InstanceId instance)
     {
         var state = run.State.At(source.Applied);
         return state.Jobs.GetValueOrDefault(job.Id) is { IsOpen: true } known && known.Work?.Id == work.Id
-            && (!MoveJob.IsLast(known) || (state.Running.Assignments.Find(instance) is { Wanted: false } && !source.Alive.Any(alive => alive.Instance.Whole == instance)));
+            && (!MoveJob.IsFinalPass(known) || (state.Running.Assignments.Find(instance) is { Wanted: false } && !source.Alive.Any(alive => alive.Instance.Parent == instance)));
     }
 
-    private bool IsRunning(JobWork work) => !_all.TryGetValue(work.Id, out var begun) || begun.State == WorkState.Running;
+    private bool IsRunning(JobWork work) => !_all.TryGetValue(work.Id, out var started) || started.State == WorkState.Running;
 
     private void End(JobWork work, WorkState state, string detail = "") => _all[work.Id] = (state, detail);
 }

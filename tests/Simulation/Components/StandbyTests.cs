@@ -22,13 +22,13 @@ public sealed class StandbyTests
         var failovers = 0;
         for (var seed = 1UL; seed <= Seeds; seed++)
         {
-            var run = Begin(seed);
+            var run = CreateRun(seed);
             try
             {
                 for (var i = 0; i < 6; i++)
                 {
-                    ComponentTests.Befall(run);
-                    run.Pass(run.Next(20_000));
+                    ComponentTests.InjectFault(run);
+                    run.Advance(run.Next(20_000));
                     if (run.Next(2) == 0)
                     {
                         ComponentTests.Heal(run);
@@ -38,15 +38,15 @@ public sealed class StandbyTests
                 ComponentTests.Heal(run);
                 run.SetDeadTimeout(5_000);
                 run.IsCalm = true;
-                run.Pass(40_000);
+                run.Advance(40_000);
                 ComponentTests.Heal(run);
-                run.Pass(60_000);
+                run.Advance(60_000);
                 RequireOneHome(run);
-                failovers += run.Notes.Count(note => note.Contains("goes on with", StringComparison.Ordinal));
+                failovers += run.LogLines.Count(line => line.Contains("goes on with", StringComparison.Ordinal));
             }
             catch (Exception failure)
             {
-                throw new SimulationException($"{failure.Message}\nSEED={seed}\n{string.Join('\n', run.State.Newest.Jobs.Values.TakeLast(3))}\n{string.Join('\n', run.Notes.TakeLast(60))}", failure);
+                throw new SimulationException($"{failure.Message}\nSEED={seed}\n{string.Join('\n', run.State.Newest.Jobs.Values.TakeLast(3))}\n{string.Join('\n', run.LogLines.TakeLast(60))}", failure);
             }
         }
 
@@ -55,15 +55,15 @@ public sealed class StandbyTests
 
     /// <summary>A short outage loses no writes.</summary>
     [Fact]
-    public void S8_a_machine_that_is_back_in_time_goes_on_with_all_its_writes()
+    public void S8_a_machine_that_returns_in_time_continues_with_all_its_writes()
     {
-        var run = Begin(1);
+        var run = CreateRun(1);
         run.IsCalm = true;
-        run.Pass(10_000);
+        run.Advance(10_000);
         var home = run.Running(new InstanceId("db", 0)).Single();
         home.CutPower();
-        run.Heart.After(AfterMs - 2_000, home.Start);
-        run.Pass(30_000);
+        run.Scheduler.After(AfterMs - 2_000, home.Start);
+        run.Advance(30_000);
         Assert.Equal(home, run.Running(new InstanceId("db", 0)).Single());
         Assert.Empty(run.State.Newest.Jobs);
     }
@@ -73,39 +73,39 @@ public sealed class StandbyTests
     /// data exists.
     /// </summary>
     [Fact]
-    public void S8_an_instance_that_has_lost_its_data_goes_on_with_its_standby_although_its_node_answers()
+    public void S8_an_instance_that_has_lost_its_data_fails_over_although_its_node_is_up()
     {
-        var run = Begin(1);
+        var run = CreateRun(1);
         run.IsCalm = true;
-        run.Pass(10_000);
+        run.Advance(10_000);
         var db = new InstanceId("db", 0);
         var home = run.Running(db).Single();
         home.CutPower();
         home.Disk.Homes.Remove(db);
-        run.Heart.After(AfterMs / 4, home.Start);
-        run.Pass(40_000);
+        run.Scheduler.After(AfterMs / 4, home.Start);
+        run.Advance(40_000);
         var job = Assert.Single(run.State.Newest.Jobs.Values);
         Assert.True(job.State == JobState.Done, job.Message);
         Assert.NotEqual(home, run.Running(db).Single());
     }
 
-    private static ComponentRun Begin(ulong seed)
+    private static ComponentRun CreateRun(ulong seed)
     {
         var run = new ComponentRun(seed, 5, drift: 0.05) { Writes = true };
-        run.Raise();
+        run.RaiseVersion();
         run.Commit(new CommandEnvelope { Cause = "test", SetVars = new SetVars { Writes = { new VarWrite { Scope = "cluster", Key = SettingRule.StandbyAfter.Key, Json = ByteString.CopyFromUtf8($"\"{AfterMs}ms\"") } } } });
         run.Put(new ComponentSpec { Name = "db", Count = 3, Command = ["run"], Home = HomePolicy.Standby });
-        run.Pass(12_000);
+        run.Advance(12_000);
         return run;
     }
 
     private static void RequireOneHome(ComponentRun run)
     {
-        foreach (var held in run.State.Newest.Running.Assignments.All)
+        foreach (var assignment in run.State.Newest.Running.Assignments.All)
         {
-            SimulationException.Require(held.Wanted && run.Running(held.Instance).SingleOrDefault()?.Id == held.Node, $"{held.Instance} does not run where it belongs: {run.State.Newest.Running.StatusOf(held)}");
-            SimulationException.Require(run.Nodes.Count(node => node.Disk.Homes.ContainsKey(held.Instance)) == 1, $"{held.Instance} has more than one home");
-            SimulationException.Require(held.Standby is { } keeper && keeper != held.Node, $"{held.Instance} has no standby, or one beside its home");
+            SimulationException.Require(assignment.Wanted && run.Running(assignment.Instance).SingleOrDefault()?.Id == assignment.Node, $"{assignment.Instance} does not run where it belongs: {run.State.Newest.Running.StatusOf(assignment)}");
+            SimulationException.Require(run.Nodes.Count(node => node.Disk.Homes.ContainsKey(assignment.Instance)) == 1, $"{assignment.Instance} has more than one home");
+            SimulationException.Require(assignment.Standby is { } standbyNode && standbyNode != assignment.Node, $"{assignment.Instance} has no standby, or one beside its home");
         }
     }
 }

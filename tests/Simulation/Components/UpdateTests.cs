@@ -8,7 +8,7 @@ public sealed class UpdateTests
     private const int Count = 3;
 
     /// <summary>More than the number of commands that an update needs.</summary>
-    private const int MostSteps = 24;
+    private const int MaxSteps = 24;
 
     [Theory]
     [InlineData("--new")]
@@ -16,7 +16,7 @@ public sealed class UpdateTests
     [InlineData(ComponentRun.Unverified)]
     public void Whenever_its_leader_dies_an_update_ends_as_it_should_and_all_but_one_instance_run(string argument)
     {
-        for (var step = 0; step < MostSteps; step++)
+        for (var step = 0; step < MaxSteps; step++)
         {
             var run = new ComponentRun((ulong)step + 1, 3, drift: 0.005, isCalm: true);
             try
@@ -25,31 +25,31 @@ public sealed class UpdateTests
             }
             catch (Exception failure)
             {
-                throw new SimulationException($"{argument}, the leader died at step {step}: {failure.Message}\n{string.Join('\n', run.Notes.TakeLast(60))}", failure);
+                throw new SimulationException($"{argument}, the leader died at step {step}: {failure.Message}\n{string.Join('\n', run.LogLines.TakeLast(60))}", failure);
             }
         }
     }
 
     private static void Update(ComponentRun run, int step, string argument)
     {
-        run.Raise();
+        run.RaiseVersion();
         run.Put(Spec("--old"));
-        run.Pass(8_000);
+        run.Advance(8_000);
         var before = Runs(run);
         Assert.Equal(Count, before.Count);
 
         run.Put(Spec(argument));
         var killAt = run.State.Last.Value + step;
         var isKilled = false;
-        for (var end = run.Heart.Now + 60_000; run.Heart.Now < end;)
+        for (var end = run.Scheduler.Now + 60_000; run.Scheduler.Now < end;)
         {
-            run.Pass(10);
+            run.Advance(10);
             Assert.InRange(Runs(run).Count, Count - 1, Count);
             if (!isKilled && run.State.Last.Value >= killAt && run.Leader is { IsUp: true } leader)
             {
                 isKilled = true;
                 leader.KillDaemon();
-                run.Heart.After(1_500, leader.Start);
+                run.Scheduler.After(1_500, leader.Start);
             }
         }
 
@@ -60,7 +60,7 @@ public sealed class UpdateTests
     {
         var (component, after) = (run.State.Newest.Running.Components["core"], Runs(run));
         Assert.Equal((UpdateStage.None, isGood ? 0L : 2L), (component.Update.Stage, component.Update.Failed));
-        Assert.All(run.State.Newest.Running.Assignments.All, held => Assert.Equal((component.RunVersion, InstanceState.Healthy), (held.RunVersion, run.State.Newest.Running.StatusOf(held)!.State)));
+        Assert.All(run.State.Newest.Running.Assignments.All, assignment => Assert.Equal((component.RunVersion, InstanceState.Healthy), (assignment.RunVersion, run.State.Newest.Running.StatusOf(assignment)!.State)));
         Assert.Equal(isGood ? 2 : 1, component.RunVersion);
 
         // A failing version reaches only the canary.

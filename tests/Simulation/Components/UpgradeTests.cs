@@ -30,7 +30,7 @@ public sealed class UpgradeTests
             }
             catch (Exception failure)
             {
-                throw new SimulationException($"from {from}, seed {seed}: {failure.Message}\n{string.Join('\n', run.Notes.TakeLast(40))}", failure);
+                throw new SimulationException($"from {from}, seed {seed}: {failure.Message}\n{string.Join('\n', run.LogLines.TakeLast(40))}", failure);
             }
         }
     }
@@ -43,7 +43,7 @@ public sealed class UpgradeTests
         }
 
         run.Put(new ComponentSpec { Name = "core", Count = 3, Command = ["/bin/run"] });
-        run.Pass(6_000);
+        run.Advance(6_000);
         var starts = run.Starts;
         var order = run.Nodes.OrderBy(_ => random.Next(1_000)).ToList();
         var needed = 0u;
@@ -60,10 +60,10 @@ public sealed class UpgradeTests
     private static void Install(ComponentRun run, SimNode node, uint knows)
     {
         node.KillDaemon();
-        run.Pass(1_000);
-        node.Knows = knows;
+        run.Advance(1_000);
+        node.CommandVersion = knows;
         node.Start();
-        run.Pass(1_000);
+        run.Advance(1_000);
         run.Commit(new CommandEnvelope { ReportNode = new ReportNode { NodeId = node.Id.Value, Address = $"10.0.0.{node.Number}:7411", Datacenter = "dc1", Version = "0.1.0", CommandVersion = knows } });
     }
 
@@ -75,23 +75,23 @@ public sealed class UpgradeTests
     private static uint TryAll(ComponentRun run, SeededRandom random)
     {
         var needed = CommandVersions.First;
-        var isMixed = run.Nodes.Any(node => node.Knows < CommandVersions.Known);
+        var isMixed = run.Nodes.Any(node => node.CommandVersion < CommandVersions.Known);
         foreach (var command in CommandEnvelope.Descriptor.Oneofs.Single().Fields.Where(field => field.Name != "raise_cluster_version").SelectMany(field => Samples(field, depth: 0)))
         {
             var envelope = new CommandEnvelope();
             command(envelope);
-            needed = Math.Max(needed, CommandVersions.Wanted(envelope));
+            needed = Math.Max(needed, CommandVersions.PreferredBy(envelope));
             var reply = run.Commit(envelope).Reply;
             Assert.False(!isMixed && reply.Message.Contains("on all nodes", StringComparison.Ordinal), reply.Message);
             if (random.Next(40) == 0 && run.Leader is { IsUp: true } leader)
             {
                 leader.KillDaemon();
-                run.Heart.After(1_000, leader.Start);
-                run.Pass(3_000);
+                run.Scheduler.After(1_000, leader.Start);
+                run.Advance(3_000);
             }
         }
 
-        run.Pass(2_000);
+        run.Advance(2_000);
         return needed;
     }
 
@@ -100,8 +100,8 @@ public sealed class UpgradeTests
     {
         if (field.FieldType == FieldType.Message && !field.IsMap)
         {
-            var parts = depth > 3 ? [] : field.MessageType.Fields.InFieldNumberOrder().SelectMany(part => Samples(part, depth + 1)).ToList();
-            return parts.Prepend(_ => { }).Select(fill => (Action<IMessage>)(message => Put(field, message, fill)));
+            var fillers = depth > 3 ? [] : field.MessageType.Fields.InFieldNumberOrder().SelectMany(subfield => Samples(subfield, depth + 1)).ToList();
+            return fillers.Prepend(_ => { }).Select(fill => (Action<IMessage>)(message => Put(field, message, fill)));
         }
 
         if (field is { FieldType: FieldType.Bool, IsRepeated: false })
@@ -109,8 +109,8 @@ public sealed class UpgradeTests
             return [message => field.Accessor.SetValue(message, true)];
         }
 
-        var words = field.GetOptions()?.GetExtension(CommandExtensions.Words)?.SelectMany(some => some.List.Split(' ')).ToList() ?? [];
-        return words.Select(word => (Action<IMessage>)(message => field.Accessor.SetValue(message, word)));
+        var values = field.GetOptions()?.GetExtension(CommandExtensions.Words)?.SelectMany(some => some.List.Split(' ')).ToList() ?? [];
+        return values.Select(word => (Action<IMessage>)(message => field.Accessor.SetValue(message, word)));
     }
 
     private static void Put(FieldDescriptor field, IMessage message, Action<IMessage> fill)

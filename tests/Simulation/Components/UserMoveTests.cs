@@ -29,22 +29,22 @@ public sealed class UserMoveTests
             var run = new ComponentRun((ulong)seed, 5, drift: 0.02, isCalm: true) { Client = new SimClient() };
             try
             {
-                Live(run, step, who, isShort: seed % 2 == 0);
+                RunScenario(run, step, who, isShort: seed % 2 == 0);
             }
             catch (Exception failure)
             {
-                throw new SimulationException($"{failure.Message}\nSEED={seed}\n{Newest(run)}\n{string.Join('\n', run.Notes.TakeLast(60))}", failure);
+                throw new SimulationException($"{failure.Message}\nSEED={seed}\n{Newest(run)}\n{string.Join('\n', run.LogLines.TakeLast(60))}", failure);
             }
         }
     }
 
-    private static void Live(ComponentRun run, string step, string who, bool isShort)
+    private static void RunScenario(ComponentRun run, string step, string who, bool isShort)
     {
-        Begin(run);
+        StartMove(run);
         Until(run, job => job.Step == step || !job.IsOpen);
 
         // Advances to a random point within the step.
-        run.Pass(run.Next(400));
+        run.Advance(run.Next(400));
         var victim = who switch
         {
             "leader" => run.Leader,
@@ -53,17 +53,17 @@ public sealed class UserMoveTests
             _ => null,
         };
         victim?.CutPower();
-        run.Heart.After(isShort ? 1_000 : 20_000, () => victim?.Start());
+        run.Scheduler.After(isShort ? 1_000 : 20_000, () => victim?.Start());
         Until(run, job => !job.IsOpen);
-        run.Pass(25_000);
+        run.Advance(25_000);
         var home = run.State.FindUser(Source.Component, Name)!.Instance;
         Assert.Equal(Newest(run).State == JobState.Done ? Target : Source, home);
         run.Client!.RequireAllIn(home, run.Nodes);
     }
 
-    private static void Begin(ComponentRun run)
+    private static void StartMove(ComponentRun run)
     {
-        run.Raise();
+        run.RaiseVersion();
         run.Put(new ComponentSpec
         {
             Name = Source.Component,
@@ -71,12 +71,12 @@ public sealed class UserMoveTests
             Command = ["run"],
             Hooks = new SortedDictionary<string, HookSpec>(UserMoveJob.Hooks.ToDictionary(hook => hook, hook => new HookSpec([hook], 1_000))),
         });
-        run.Pass(10_000);
+        run.Advance(10_000);
         Commit(run, new CommandEnvelope { AddUsers = new AddUsers { Component = Source.Component, Users = { new UserRecord { Name = Name, Home = Source.Ordinal } } } });
         run.Running(Source).Single().Disk.Users[Source] = new SimUser([], IsFrozen: false);
-        run.Pass(500);
+        run.Advance(500);
         var user = run.State.FindUser(Source.Component, Name)!;
-        Commit(run, new CommandEnvelope { PutJob = JobRecords.Of(new JobChange(UserMoveJob.Of(user, Target, keep: TimeSpan.FromSeconds(1), frozen: TimeSpan.FromSeconds(5)), [])) });
+        Commit(run, new CommandEnvelope { PutJob = JobRecords.ToProto(new JobChange(UserMoveJob.Create(user, Target, keep: TimeSpan.FromSeconds(1), frozen: TimeSpan.FromSeconds(5)), [])) });
     }
 
     private static Job Newest(ComponentRun run) => run.State.Newest.Jobs.Values.Last();
@@ -88,12 +88,12 @@ public sealed class UserMoveTests
         Assert.Equal(("ok", ""), (reply.Code, reply.Message));
     }
 
-    private static void Until(ComponentRun run, Func<Job, bool> isSo)
+    private static void Until(ComponentRun run, Func<Job, bool> condition)
     {
-        for (var waited = 0; !isSo(Newest(run)); waited += 10)
+        for (var waited = 0; !condition(Newest(run)); waited += 10)
         {
             Assert.True(waited < 300_000, "the job does not go on");
-            run.Pass(10);
+            run.Advance(10);
         }
     }
 }

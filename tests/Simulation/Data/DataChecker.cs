@@ -25,7 +25,7 @@ internal sealed class DataChecker(DataRun run)
     public InstanceModel this[InstanceId instance] =>
         _models.TryGetValue(instance, out var model) ? model : _models[instance] = new InstanceModel();
 
-    private long Now => run.Cluster.Heart.Now;
+    private long Now => run.Cluster.Scheduler.Now;
 
     /// <summary>The first words of a violation.</summary>
     public static string Heading(int rule) => $"Rule {rule} is broken";
@@ -135,7 +135,7 @@ internal sealed class DataChecker(DataRun run)
 
         var others = run.Machines
             .Where(machine => machine != model.CrashedOn || copy.Data != model.Current.Head || machine == copy.Machine)
-            .Where(machine => run.State.Nodes.Find(machine.Id) is { IsGone: false });
+            .Where(machine => run.State.Nodes.Find(machine.Id) is { IsRemoved: false });
         Require(
             CopiesOn(others, copy.Instance).Any(other => model.History.Contains(other, copy.Data)),
             2, $"{copy} is deleted, and no other usable copy has its writes");
@@ -144,7 +144,7 @@ internal sealed class DataChecker(DataRun run)
     /// <summary>A node is about to be decommissioned, and the command has not warned about these instances.</summary>
     public void OnRemovedWithoutWarning(DataMachine machine, Func<InstanceId, bool> wasNamed)
     {
-        var others = run.Machines.Where(other => other != machine && run.State.Nodes.Find(other.Id) is { IsGone: false });
+        var others = run.Machines.Where(other => other != machine && run.State.Nodes.Find(other.Id) is { IsRemoved: false });
         var copies = machine.FindCopies().Where(copy => copy is { IsComplete: true, Data: > 0 });
         foreach (var copy in copies.Where(copy => !wasNamed(copy.Instance)))
         {
@@ -227,7 +227,7 @@ internal sealed class DataChecker(DataRun run)
         var keeper = run.MachineOf(assignment.Standby.Value);
         return run.IsWanted(assignment.Instance)
             && run.IsConnected(keeper)
-            && Now - run.Cluster.Leader!.Overseer.LedSince > DataRun.FailoverAfterMs
+            && Now - run.Cluster.Leader!.LeaderLoop.LedSince > DataRun.FailoverAfterMs
             && run.State.Nodes.Find(keeper.Id) is { State: NodeState.Ready, Cordoned: false }
             && keeper.Standbys.FreshCopyOf(assignment.Instance) is { } data
             && model.IsOn(model.Current, data)
@@ -261,7 +261,7 @@ internal sealed class DataChecker(DataRun run)
         var model = this[instance];
         var start = $"{instance} starts on {machine}";
         var branch = RequireBranch(instance, data, start);
-        var members = run.Machines.Where(other => run.State.Nodes.Find(other.Id) is { IsGone: false });
+        var members = run.Machines.Where(other => run.State.Nodes.Find(other.Id) is { IsRemoved: false });
         var newest = CopiesOn(members, instance).Where(copy => model.IsOn(branch, copy)).Append(data).Max();
         Require(
             model.HasLostDisk,

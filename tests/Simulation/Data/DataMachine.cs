@@ -90,8 +90,8 @@ internal sealed class DataMachine : INodeStorage, IDisposable
     {
         try
         {
-            NoteIfAny(Folders.Make(order));
-            Node.ToAgent(new AgentEvent.FolderMade(order.Instance, order.Generation) { NeedsThaw = NeedsThaw(order) });
+            NoteIfAny(Folders.Ensure(order));
+            Node.ToAgent(new AgentEvent.FolderCreated(order.Instance, order.Generation) { NeedsThaw = NeedsThaw(order) });
         }
         catch (Exception failure) when (failure is DataLostException or IOException)
         {
@@ -106,13 +106,13 @@ internal sealed class DataMachine : INodeStorage, IDisposable
         var hasFailed = NeedsThaw(thaw.Assignment) && IsHomeOf(instance) && !SetFrozen(instance, isFrozen: false);
         if (!hasFailed)
         {
-            new HeldNotes(Paths).Delete(instance);
+            new PendingThaws(Paths).Delete(instance);
         }
 
         Node.ToAgent(new AgentEvent.Thawed(instance, thaw.Run.Run, hasFailed ? "it does not run" : null));
     }
 
-    public void OnStarted(StartOrder order)
+    public void OnStarted(StartRequest order)
     {
         _run.CheckCommitted();
         if (!IsHomeOf(order.Instance))
@@ -128,7 +128,7 @@ internal sealed class DataMachine : INodeStorage, IDisposable
         _run.Checker[order.Instance].CrashedOn = IsBroken ? this : null;
         if (IsBroken)
         {
-            _run.Cluster.Heart.After(0, () => Node.Crash(order.Instance, order.Run));
+            _run.Cluster.Scheduler.After(0, () => Node.Crash(order.Instance, order.Run));
         }
         else if (_run.Checker[order.Instance].History[program.Data.Write].Format != program.Format)
         {
@@ -195,18 +195,18 @@ internal sealed class DataMachine : INodeStorage, IDisposable
         if (folder.StartsWith(standby.Path, StringComparison.Ordinal))
         {
             var tree = Path.GetFileName(folder);
-            return standby.Whole is { } whole && (tree == whole.Tree || tree == whole.Kept?.Tree);
+            return standby.Complete is { } whole && (tree == whole.Tree || tree == whole.Kept?.Tree);
         }
 
-        var isStaged = folder.Contains(AgentPaths.ArrivingMark, StringComparison.Ordinal)
-            || folder.Contains(AgentPaths.CopyingMark, StringComparison.Ordinal);
+        var isStaged = folder.Contains(AgentPaths.StagingSuffix, StringComparison.Ordinal)
+            || folder.Contains(AgentPaths.CopyingSuffix, StringComparison.Ordinal);
         var running = _run.State.Running;
-        var homeJob = running.Assignments.Find(instance)?.HomeJob ?? running.LeftHomes.GetValueOrDefault(instance)?.Job ?? 0;
+        var homeJob = running.Assignments.Find(instance)?.HomeJob ?? running.OrphanedHomes.GetValueOrDefault(instance)?.Job ?? 0;
         return !isStaged || folder == Paths.Copied(instance, homeJob);
     }
 
     private bool NeedsThaw(Assignment order) => order.Spec.Hooks.ContainsKey(HookNames.Thaw)
-        && new HeldNotes(Paths).Has(order.Instance);
+        && new PendingThaws(Paths).Has(order.Instance);
 
     private bool IsHomeOf(InstanceId instance) => _run.State.Running.Assignments.Find(instance)?.Node == Id;
 
@@ -276,7 +276,7 @@ internal sealed class DataMachine : INodeStorage, IDisposable
     /// <summary>Thaws the instances that have a pending thaw on the disk and no job that will do it.</summary>
     private void ThawForgotten()
     {
-        var pending = new HeldNotes(Paths);
+        var pending = new PendingThaws(Paths);
         foreach (var instance in pending.All().Order().Where(instance => JobRules.OpenJobOn(State, instance) is null))
         {
             var isAssigned = State.Running.Assignments.Find(instance)?.Node == Id;

@@ -147,8 +147,8 @@ internal static class DataOperations
 
     private static void After(DataRun run, int delayMs, Action action)
     {
-        var dueMs = run.Cluster.Heart.Now + delayMs;
-        run.When(() => run.Cluster.Heart.Now >= dueMs && run.HasLeader, action, int.MaxValue);
+        var dueMs = run.Cluster.Scheduler.Now + delayMs;
+        run.When(() => run.Cluster.Scheduler.Now >= dueMs && run.HasLeader, action, int.MaxValue);
     }
 }
 

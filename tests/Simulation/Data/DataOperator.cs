@@ -87,7 +87,7 @@ internal sealed class DataOperator(DataRun run)
         }
 
         var versions = State.Running.Versions;
-        var version = to is { } number ? versions.Find(component.Name, number) : versions.Before(component);
+        var version = to is { } number ? versions.Find(component.Name, number) : versions.DefaultRollbackTarget(component);
         if (version is not null && Apply($"rollback to version {version.Version}", version.Spec, returns: true))
         {
             Models().ForEach(model => model.AcceptedFormat = _lastFormat);
@@ -96,7 +96,7 @@ internal sealed class DataOperator(DataRun run)
 
     public void RollbackWithData()
     {
-        if (run.Component is not { } component || State.Running.Versions.Before(component) is not { } version || !run.HasLeader)
+        if (run.Component is not { } component || State.Running.Versions.DefaultRollbackTarget(component) is not { } version || !run.HasLeader)
         {
             return;
         }
@@ -108,7 +108,7 @@ internal sealed class DataOperator(DataRun run)
         var isAccepted = Attempt($"rollback --data to version {version.Version}", () =>
         {
             // The plan that the command shows first refuses a rollback for which no copy is kept.
-            _ = DataRollbackPlans.RollbackNotes(run.Cluster.Leader!.Overseer.Input! with { State = State }, request.Former);
+            _ = DataRollbackPlans.RollbackNotes(run.Cluster.Leader!.LeaderLoop.Input! with { State = State }, request.Former);
             return new CommandEnvelope { PutComponent = ComponentRequests.Put(State, request, [version.Spec]) };
         });
         if (isAccepted)
@@ -123,7 +123,7 @@ internal sealed class DataOperator(DataRun run)
 
     public void UndoDelete()
     {
-        if (run.Component is null or { Deleting: true } && State.Running.Versions.Of(DataOptions.Name) is [.., var last])
+        if (run.Component is null or { Deleting: true } && State.Running.Versions.ForComponent(DataOptions.Name) is [.., var last])
         {
             Apply("undo the delete", last.Spec, returns: true);
         }
@@ -133,22 +133,22 @@ internal sealed class DataOperator(DataRun run)
     {
         if (Find(instance) is { HomeMade: true })
         {
-            StartJob($"backup {instance}", () => BackupJob.Of(State, [$"{instance}"]));
+            StartJob($"backup {instance}", () => BackupJob.Create(State, [$"{instance}"]));
         }
     }
 
     public void Restore(SavedBackup backup) => WithHome(backup.Instance, to: null, () =>
         StartJob(
-            $"restore {backup.Instance} to #{backup.Data}", () => RestoreJob.Of([backup.Instance], backup.Id, isTest: false)));
+            $"restore {backup.Instance} to #{backup.Data}", () => RestoreJob.Create([backup.Instance], backup.Id, isTest: false)));
 
     public void Drain(DataMachine machine)
     {
-        if (State.Nodes.FindLiving($"{machine}") is { } node)
+        if (State.Nodes.FindActive($"{machine}") is { } node)
         {
             StartJob($"drain {machine}", () =>
             {
                 LastCopyCheck.RequireDrainable(State, node.Name);
-                return DrainJob.Of(node);
+                return DrainJob.Create(node);
             });
         }
     }
@@ -160,7 +160,7 @@ internal sealed class DataOperator(DataRun run)
     /// <summary>The person goes on whatever the command warns of. The checker requires that the warning was complete.</summary>
     public void Decommission(DataMachine machine)
     {
-        if (!run.HasLeader || State.Nodes.Find(machine.Id) is not { IsGone: false } node || !_removing.Add(machine))
+        if (!run.HasLeader || State.Nodes.Find(machine.Id) is not { IsRemoved: false } node || !_removing.Add(machine))
         {
             return;
         }
@@ -168,7 +168,7 @@ internal sealed class DataOperator(DataRun run)
         var warned = State.Running.Assignments.On(machine.Id).Select(item => item.Instance).ToList();
         var catalog = run.Machines.Where(run.IsConnected).SelectMany(other => other.Catalog.Scan())
             .Select(copy => CopyPolicy.Describe(copy, State, run.Cluster.NowMs)).ToList();
-        var lastCopies = run.IsConnected(machine) && !node.IsSilent
+        var lastCopies = run.IsConnected(machine) && !node.IsUnresponsive
             ? CopyPolicy.LastCopiesOn(State, machine.Id, catalog)
             : CopyPolicy.LastCopiesOn(State, machine.Id);
         warned.AddRange(lastCopies.Select(copy => copy.Instance));
@@ -179,8 +179,8 @@ internal sealed class DataOperator(DataRun run)
             run.Cluster.SetState(machine.Node, node.State, NodeState.Decommissioning);
         }
 
-        var deadline = run.Cluster.Heart.Now + 15_000;
-        run.When(() => run.HasLeader && (!machine.Node.Alive.Any() || run.Cluster.Heart.Now > deadline), Dismiss, int.MaxValue);
+        var deadline = run.Cluster.Scheduler.Now + 15_000;
+        run.When(() => run.HasLeader && (!machine.Node.Alive.Any() || run.Cluster.Scheduler.Now > deadline), Dismiss, int.MaxValue);
 
         void Dismiss()
         {
@@ -205,12 +205,12 @@ internal sealed class DataOperator(DataRun run)
         {
             home.Folders.RequireLost(order);
             RecordReplacement(home, order);
-            home.Folders.Forget(order);
+            home.Folders.ResetToEmpty(order);
         }));
 
     public void Cancel(Job job)
     {
-        if (JobRules.Cancel(State, job, isNow: true) is { } cancelled)
+        if (JobRules.Cancel(State, job, stopNow: true) is { } cancelled)
         {
             ChangeJob($"cancel job {job.Id}", cancelled);
         }
@@ -234,7 +234,7 @@ internal sealed class DataOperator(DataRun run)
                 return;
             }
 
-            if (!Rehoming.IsNeeded(State, instance, request.To))
+            if (!InstanceReassigner.IsNeeded(State, instance, request.To))
             {
                 then();
             }
@@ -313,7 +313,7 @@ internal sealed class DataOperator(DataRun run)
         run.Note($"== {what} is refused: {reason}");
     }
 
-    private static CommandEnvelope CommandFor(Job job) => new() { PutJob = JobRecords.Of(new JobChange(job, [])) };
+    private static CommandEnvelope CommandFor(Job job) => new() { PutJob = JobRecords.ToProto(new JobChange(job, [])) };
 
     private bool ChangeJob(string what, Job job) => Send(what, CommandFor(job));
 

@@ -31,7 +31,7 @@ internal sealed record DataOptions(HomePolicy Home, bool RollsDataBack, bool Fre
         Restart = new RestartPolicy(FirstDelayMs: 500, LastDelayMs: 4_000, LoopCrashes: 3, LoopWindowMs: 9_000),
         Update = new UpdatePolicy(Parallel: 1, Canary: 0, HealthyForMs: 1_000, DeadlineMs: 30_000, Rollback: true, Verify: null)
         {
-            BringsDataBack = RollsDataBack,
+            RollsBackData = RollsDataBack,
         },
         Hooks = Freezes
             ? new SortedDictionary<string, HookSpec> { [HookNames.Freeze] = Hook, [HookNames.Thaw] = Hook }

@@ -33,7 +33,7 @@ internal sealed class DataRun : IDisposable
         Operator = new DataOperator(this);
         Faults = new MachineFaults(this);
         Cluster = new ComponentRun(seed, MachineCount, drift: 0.02, isCalm: true, AddMachine) { StepMs = StepMs };
-        Cluster.Raise();
+        Cluster.RaiseVersion();
         SetVariable(SettingRule.StandbyAfter.Key, $"\"{FailoverAfterMs}ms\"");
         SetVariable(SettingRule.DeadTimeoutMs.Key, "5000");
         Cluster.Put(options.CreateSpec());
@@ -75,7 +75,7 @@ internal sealed class DataRun : IDisposable
         }
     }
 
-    public void Note(string what) => Cluster.Note(what.Replace(_root, "", StringComparison.Ordinal));
+    public void Note(string what) => Cluster.Log(what.Replace(_root, "", StringComparison.Ordinal));
 
     public void Count(string what) => Counts[what] = Counts.GetValueOrDefault(what) + 1;
 
@@ -104,16 +104,16 @@ internal sealed class DataRun : IDisposable
     /// Schedules the next step of an operation. The step is dropped if its condition does not come true in time.
     /// </summary>
     public void When(Func<bool> condition, Action action, int timeoutMs = 30_000) =>
-        _waiting.Add((condition, action, Cluster.Heart.Now + timeoutMs));
+        _waiting.Add((condition, action, Cluster.Scheduler.Now + timeoutMs));
 
     public void Pass(long ms) => PassUntil(() => false, ms);
 
     /// <returns>False if the time ran out first.</returns>
     public bool PassUntil(Func<bool> condition, long timeoutMs)
     {
-        for (var end = Cluster.Heart.Now + timeoutMs; !condition();)
+        for (var end = Cluster.Scheduler.Now + timeoutMs; !condition();)
         {
-            if (Cluster.Heart.Now >= end)
+            if (Cluster.Scheduler.Now >= end)
             {
                 return false;
             }
@@ -152,7 +152,7 @@ internal sealed class DataRun : IDisposable
     /// <summary>The last events, and then all copies as they are now.</summary>
     public string Trace(int lines)
     {
-        var events = Cluster.Notes.Where(note => !note.Contains(" commits ", StringComparison.Ordinal)).TakeLast(lines);
+        var events = Cluster.LogLines.Where(note => !note.Contains(" commits ", StringComparison.Ordinal)).TakeLast(lines);
         var copies = _machines.SelectMany(machine => machine.FindCopies()).Select(copy => $"{copy}");
         var backups = Backups.Select(backup => $"backup of {backup.Instance} with #{backup.Data}");
         return string.Join('\n', [$"{Options}", .. events, "Copies:", .. copies, .. backups]);
@@ -160,15 +160,15 @@ internal sealed class DataRun : IDisposable
 
     private void Step()
     {
-        Cluster.Pass(StepMs);
+        Cluster.Advance(StepMs);
         CheckCommitted();
-        if (Cluster.Heart.Now % WriteIntervalMs == 0)
+        if (Cluster.Scheduler.Now % WriteIntervalMs == 0)
         {
             _machines.ForEach(machine => machine.AcceptWrites());
             Checker.Tick();
         }
 
-        _waiting.RemoveAll(step => step.DeadlineMs < Cluster.Heart.Now);
+        _waiting.RemoveAll(step => step.DeadlineMs < Cluster.Scheduler.Now);
         var due = _waiting.FindIndex(step => step.Condition());
         if (due >= 0)
         {

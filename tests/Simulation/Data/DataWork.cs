@@ -94,7 +94,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
     {
         Results = Results.SetItem(work.Id, new WorkResult(work.Id, state, Clip.To(detail, Job.MaxMessage)));
         _running.Remove(work.Id);
-        machine.Node.ToAgent(new AgentEvent.WorkTurned());
+        machine.Node.ToAgent(new AgentEvent.WorkChanged());
     }
 
     /// <summary>Yields null between two stages, and the detail of the result at the end.</summary>
@@ -106,7 +106,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
         JobWork.Save => Save(work),
         JobWork.Fetch => Fetch(job, work),
         JobWork.Put => Put(job, work),
-        JobWork.Tidy => [""],
+        JobWork.Prune => [""],
         _ => throw new SimulationException($"The simulator does not know the work '{work.Action}'."),
     };
 
@@ -114,10 +114,10 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
     {
         var instance = MoveJob.InstanceOf(job);
         var source = run.MachineOf((MoveJob.SourceOf(machine.State, job) ?? throw new WorkException("the source is gone")).Id);
-        var folder = CopiedHome.Begin(Paths, instance, job.Id);
-        for (var began = run.Cluster.Heart.Now; !Offers(source, job, work);)
+        var folder = CopiedHome.CreateStaging(Paths, instance, job.Id);
+        for (var began = run.Cluster.Scheduler.Now; !Offers(source, job, work);)
         {
-            if (work.Command == MoveJob.Last && run.Cluster.Heart.Now - began > LastCopyTimeoutMs)
+            if (work.Command == MoveJob.FinalPass && run.Cluster.Scheduler.Now - began > LastCopyTimeoutMs)
             {
                 throw new WorkException("the source does not answer");
             }
@@ -141,7 +141,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
         var instance = MoveJob.InstanceOf(job);
         var hasStopped = source.State.Running.Assignments.Find(instance) is { Wanted: false }
             && source.ProgramOf(instance) is null;
-        return known.Work?.Id == work.Id && (!MoveJob.IsLast(known) || hasStopped);
+        return known.Work?.Id == work.Id && (!MoveJob.IsFinalPass(known) || hasStopped);
     }
 
     private IEnumerable<string?> Take(Job job)
@@ -157,7 +157,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
         var instance = MoveJob.InstanceOf(job);
         if (work.Command == HookNames.Freeze)
         {
-            new HeldNotes(Paths).Write(instance);
+            new PendingThaws(Paths).Write(instance);
         }
 
         if (!machine.SetFrozen(instance, work.Command == HookNames.Freeze))
@@ -167,7 +167,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
 
         if (work.Command == HookNames.Thaw)
         {
-            new HeldNotes(Paths).Delete(instance);
+            new PendingThaws(Paths).Delete(instance);
         }
 
         yield return "";
@@ -176,7 +176,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
     private IEnumerable<string?> Save(JobWork work)
     {
         var instance = ParseInstance(work.Command);
-        var pending = new HeldNotes(Paths);
+        var pending = new PendingThaws(Paths);
         var freezes = run.Options.Freezes && machine.ProgramOf(instance) is not null;
         if (freezes)
         {
@@ -202,11 +202,11 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
     {
         var words = work.Command.Split(' ');
         var assignment = AssignmentOf(machine, ParseInstance(words[0]));
-        var image = words[^1] == RestoreJob.Kept
+        var image = words[^1] == RestoreJob.PreUpdate
             ? ReadPreUpdateCopy(job, assignment)
             : run.Backups.Single(backup => backup.Id == words[^1]).Image;
         yield return null;
-        image.WriteTo(Paths.Arriving(assignment.Instance, job.Id));
+        image.WriteTo(Paths.Staging(assignment.Instance, job.Id));
         yield return "fetched";
     }
 
@@ -217,7 +217,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
             : [machine];
         var tree = holders
             .Where(holder => run.CanTalk(machine, holder))
-            .Select(holder => new StandbyFolder(holder.Paths.Standby(assignment.Instance)).KeptOf(RestoreJob.MomentOf(job)))
+            .Select(holder => new StandbyFolder(holder.Paths.Standby(assignment.Instance)).PreUpdateTreeOf(RestoreJob.SnapshotTimeOf(job)))
             .FirstOrDefault(found => found is not null);
         return new FolderImage(tree ?? throw new WorkException("no node has the copy from before the update"));
     }
@@ -226,18 +226,18 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
     {
         var words = work.Command.Split(' ');
         var assignment = AssignmentOf(machine, ParseInstance(words[^1]));
-        var homes = new RestoredHomes(Paths, DataMachine.ClusterId);
+        var homes = new HomeSwapper(Paths, DataMachine.ClusterId);
         SimulationException.Require(
             machine.ProgramOf(assignment.Instance) is null, $"Job {job.Id} replaces a home that is in use.");
         if (words[0] == RestoreJob.Back)
         {
-            homes.TakeBack(assignment, job.Id, run.Now);
+            homes.RollBack(assignment, job.Id, run.Now);
         }
         else
         {
             homes.Put(assignment, job.Id, run.Now);
             var data = DataFile.Read(Paths.Home(assignment.Instance)).Write;
-            var isRollback = job.Values.ContainsValue(RestoreJob.Kept);
+            var isRollback = job.Values.ContainsValue(RestoreJob.PreUpdate);
             run.Count(isRollback ? "data rollback done" : "restore done");
             run.Note($"{machine} puts #{data} in the place of {assignment.Instance}");
             run.Checker.OnRestored(assignment.Instance, job, data, isRollback);
@@ -249,7 +249,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
     private static FolderImage ReadHome(DataMachine holder, InstanceId instance)
     {
         var home = holder.Paths.Home(instance);
-        return HomeFolders.Problem(AssignmentOf(holder, instance), home) is { } problem
+        return HomeFolders.FindDataError(AssignmentOf(holder, instance), home) is { } problem
             ? throw new WorkException(problem)
             : new FolderImage(home);
     }

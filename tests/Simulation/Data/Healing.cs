@@ -62,7 +62,7 @@ internal sealed partial class Healing(DataRun run)
             run.Operator.Update(fails: false);
         }
 
-        foreach (var node in run.State.Nodes.Living.Where(node => node.State == NodeState.Draining))
+        foreach (var node in run.State.Nodes.Active.Where(node => node.State == NodeState.Draining))
         {
             run.Operator.EndDrain(run.MachineOf(node.Id));
         }
@@ -97,7 +97,7 @@ internal sealed partial class Healing(DataRun run)
 
         var program = run.MachineOf(assignment.Node).ProgramOf(instance);
         var model = run.Checker[instance];
-        if (program is null || run.Cluster.Heart.Now - model.LastAcknowledgedMs > 500 || !run.State.Running.IsServing(assignment))
+        if (program is null || run.Cluster.Scheduler.Now - model.LastAcknowledgedMs > 500 || !run.State.Running.IsServing(assignment))
         {
             return $"{instance} takes no writes";
         }
@@ -110,19 +110,19 @@ internal sealed partial class Healing(DataRun run)
         var standby = assignment.Standby is { } keeper ? run.MachineOf(keeper) : null;
         var copy = standby is { Node.IsUp: true } ? standby.Standbys.FreshCopyOf(instance) : null;
         var isCurrent = copy is { } data && model.IsOn(model.Current, data)
-            && run.Cluster.Heart.Now - model.History[data].TimeMs < 2 * DataOptions.StandbyIntervalMs;
+            && run.Cluster.Scheduler.Now - model.History[data].TimeMs < 2 * DataOptions.StandbyIntervalMs;
         return isCurrent ? null : $"{instance} has no current standby";
     }
 
     /// <summary>The notices, and what the commands say that notices refer to for more.</summary>
     private List<string> Status()
     {
-        var texts = RunningNotices.Of(run.State, run.Cluster.NowMs).Select(notice => notice.Text).ToList();
+        var texts = RunningNotices.Collect(run.State, run.Cluster.NowMs).Select(notice => notice.Text).ToList();
         var halted = run.State.Jobs.Values.Where(item => item.State is JobState.Halted or JobState.Waiting);
         texts.AddRange(halted.Select(item => $"'pryvd job approve {item.Id}' 'pryvd job cancel {item.Id}'"));
         if (run.HasLeader && texts.Count > 0)
         {
-            texts.AddRange(Planner.Plan(run.Cluster.Leader!.Overseer.Input!).Waits.Select(wait => wait.Reason));
+            texts.AddRange(Planner.Plan(run.Cluster.Leader!.LeaderLoop.Input!).Waits.Select(wait => wait.Reason));
         }
 
         // The answer to a command that status named may name the next one.

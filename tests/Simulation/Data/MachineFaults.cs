@@ -68,14 +68,14 @@ internal sealed class MachineFaults(DataRun run)
             run.Cluster.Cut(other.Node, machine.Node);
         }
 
-        run.Cluster.Heart.After(forMs, run.Cluster.HealLinks);
+        run.Cluster.Scheduler.After(forMs, run.Cluster.HealLinks);
     }
 
     public void Break(DataMachine machine, int forMs)
     {
         Announce("machine broken", $"programs crash on {machine} for {forMs} ms");
         machine.IsBroken = true;
-        run.Cluster.Heart.After(forMs, () => machine.IsBroken = false);
+        run.Cluster.Scheduler.After(forMs, () => machine.IsBroken = false);
     }
 
     /// <summary>A clean shutdown, and a boot after a while.</summary>
@@ -83,16 +83,16 @@ internal sealed class MachineFaults(DataRun run)
     {
         Announce("reboot", $"{machine} shuts down for {awayMs} ms");
         _busy.Add(machine);
-        var deadline = run.Cluster.Heart.Now + ShutdownTimeoutMs;
+        var deadline = run.Cluster.Scheduler.Now + ShutdownTimeoutMs;
         var protectedInstances = run.State.Running.Assignments.On(machine.Id).Select(item => item.Instance).ToHashSet();
-        machine.Node.ToAgent(new AgentEvent.MachineEnds());
+        machine.Node.ToAgent(new AgentEvent.MachineShutdown());
         var lastRounds = new Dictionary<InstanceId, Task>();
         run.When(HasEnded, PowerOff, 2 * ShutdownTimeoutMs);
 
         bool HasEnded()
         {
             protectedInstances.RemoveWhere(instance => !HasReachableStandby(machine, instance));
-            if (!machine.Node.IsUp || run.Cluster.Heart.Now >= deadline)
+            if (!machine.Node.IsUp || run.Cluster.Scheduler.Now >= deadline)
             {
                 return true;
             }
@@ -136,8 +136,8 @@ internal sealed class MachineFaults(DataRun run)
         machine.DiskTimeMs = image.TimeMs;
         _busy.Add(machine);
         _rewound.Add(machine);
-        var returnsAt = run.Cluster.Heart.Now + awayMs;
-        run.When(() => run.Cluster.Heart.Now >= returnsAt && run.HasLeader, () => Rejoin(machine), int.MaxValue);
+        var returnsAt = run.Cluster.Scheduler.Now + awayMs;
+        run.When(() => run.Cluster.Scheduler.Now >= returnsAt && run.HasLeader, () => Rejoin(machine), int.MaxValue);
     }
 
     /// <summary>During a power cut a home is renamed, as if its disk were now mounted somewhere else.</summary>
@@ -152,7 +152,7 @@ internal sealed class MachineFaults(DataRun run)
 
         CutPower(machine, awayMs: 500);
         run.Checker.OnDiskLost(machine);
-        var folder = $"{home}.misplaced{run.Cluster.Heart.Now}";
+        var folder = $"{home}.misplaced{run.Cluster.Scheduler.Now}";
         Directory.Move(home, folder);
         run.Note($"== the home of {instance} is renamed to {folder}");
         return folder;
@@ -176,7 +176,7 @@ internal sealed class MachineFaults(DataRun run)
         foreach (var assignment in machine.State.Running.Assignments.On(machine.Id).Where(item => item.Standby is not null))
         {
             var keeper = run.MachineOf(assignment.Standby!.Value);
-            if (!run.CanTalk(machine, keeper) || machine.State.Nodes.Find(keeper.Id) is not { IsSilent: false })
+            if (!run.CanTalk(machine, keeper) || machine.State.Nodes.Find(keeper.Id) is not { IsUnresponsive: false })
             {
                 continue;
             }
@@ -208,7 +208,7 @@ internal sealed class MachineFaults(DataRun run)
     {
         _busy.Remove(machine);
         _rewound.Remove(machine);
-        if (machine.IsDestroyed || run.State.Nodes.Find(machine.Id) is not { IsGone: false } node)
+        if (machine.IsDestroyed || run.State.Nodes.Find(machine.Id) is not { IsRemoved: false } node)
         {
             return;
         }
@@ -221,12 +221,12 @@ internal sealed class MachineFaults(DataRun run)
             Address = node.Address,
             DiskMs = Math.Max(1, machine.DiskTimeMs),
         };
-        var view = run.Cluster.Leader!.Overseer.Input!.View;
+        var view = run.Cluster.Leader!.LeaderLoop.Input!.View;
         foreach (var assignment in run.State.Running.Assignments.On(machine.Id).Where(item => item.Standby is not null))
         {
             if (view.Find(assignment.Standby!.Value)?.Standbys.GetValueOrDefault(assignment.Instance) is { } copy)
             {
-                command.Standbys[$"{assignment.Instance}"] = copy.MomentMs;
+                command.Standbys[$"{assignment.Instance}"] = copy.SnapshotTimeMs;
             }
         }
 
@@ -243,10 +243,10 @@ internal sealed class MachineFaults(DataRun run)
 
     private void BootLater(DataMachine machine, int awayMs)
     {
-        _bootAtMs[machine] = run.Cluster.Heart.Now + awayMs;
-        run.Cluster.Heart.After(awayMs, () =>
+        _bootAtMs[machine] = run.Cluster.Scheduler.Now + awayMs;
+        run.Cluster.Scheduler.After(awayMs, () =>
         {
-            if (run.Cluster.Heart.Now >= _bootAtMs[machine])
+            if (run.Cluster.Scheduler.Now >= _bootAtMs[machine])
             {
                 Boot(machine);
             }

@@ -47,12 +47,12 @@ public sealed class OperationPairTests(ITestOutputHelper output)
     private static List<Step> FindSteps(DataOperation operation)
     {
         using var run = Begin(operation);
-        var began = run.Cluster.Heart.Now;
+        var began = run.Cluster.Scheduler.Now;
         List<Step> steps = [new(0, Progress(run))];
         var isOver = run.PassUntil(
             () =>
             {
-                var elapsedMs = run.Cluster.Heart.Now - began;
+                var elapsedMs = run.Cluster.Scheduler.Now - began;
                 if (Progress(run) is var progress && !steps.Exists(step => step.Progress == progress))
                 {
                     steps.Add(new Step(elapsedMs, progress));

@@ -5,11 +5,11 @@ using Pryvd.Agent.Drivers;
 namespace Simulation.Data;
 
 /// <summary>A running instance. Like a real process it keeps its file open, whatever happens to the folder.</summary>
-internal sealed class SimProgram(StartOrder order, string home, long startedMs) : IDisposable
+internal sealed class SimProgram(StartRequest order, string home, long startedMs) : IDisposable
 {
     private readonly SafeFileHandle _file = DataFile.Open(home);
 
-    public StartOrder Order => order;
+    public StartRequest Order => order;
 
     public int Format { get; } = FormatOf(order.Command);
 

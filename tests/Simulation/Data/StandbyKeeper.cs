@@ -16,13 +16,13 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
     private readonly Dictionary<InstanceId, long> _lastRoundMs = [];
     private readonly HashSet<InstanceId> _inRound = [];
 
-    public StandbyBook Book { get; private set; } = new();
+    public StandbyRegistry Book { get; private set; } = new();
 
     public bool IsInRound => _inRound.Count > 0;
 
     public void Start()
     {
-        Book = new StandbyBook();
+        Book = new StandbyRegistry();
         _lastRoundMs.Clear();
         _inRound.Clear();
         machine.Node.Later(PollIntervalMs, Poll);
@@ -37,7 +37,7 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
         var folder = FolderOf(instance);
         var isFresh = Book.Find(instance) is { } copy
             && run.Cluster.NowMs - copy.MomentMs < TimeSpan.FromHours(1).TotalMilliseconds;
-        return isFresh && folder.Whole is { } whole ? DataFile.Read(folder.TreeOf(whole.Tree)).Write : null;
+        return isFresh && folder.Complete is { } whole ? DataFile.Read(folder.TreeOf(whole.Tree)).Write : null;
     }
 
     private StandbyFolder FolderOf(InstanceId instance) => new(machine.Paths.Standby(instance));
@@ -63,13 +63,13 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
             if (lastRound is not null || (IsDue(state, assignment) && StandbySchedule.MayCopy(state, assignment)))
             {
                 _inRound.Add(instance);
-                _lastRoundMs[instance] = run.Cluster.Heart.Now;
-                var round = new Round(state, assignment, Book.IsAsked(instance), lastRound);
+                _lastRoundMs[instance] = run.Cluster.Scheduler.Now;
+                var round = new Round(state, assignment, Book.IsRoundRequested(instance), lastRound);
                 machine.Node.Later(run.Cluster.Delay(MaxStageMs), () => Transfer(round));
             }
         }
 
-        foreach (var assignment in state.Running.Assignments.On(machine.Id).Where(item => item.Spec.Updating.BringsDataBack))
+        foreach (var assignment in state.Running.Assignments.On(machine.Id).Where(item => item.Spec.EffectiveUpdatePolicy.RollsBackData))
         {
             if (Directory.Exists(FolderOf(assignment.Instance).Path))
             {
@@ -86,8 +86,8 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
     {
         var copy = Book.Find(assignment.Instance);
         return !_lastRoundMs.TryGetValue(assignment.Instance, out var last)
-            || run.Cluster.Heart.Now - last >= DataOptions.StandbyIntervalMs
-            || Book.IsAsked(assignment.Instance)
+            || run.Cluster.Scheduler.Now - last >= DataOptions.StandbyIntervalMs
+            || Book.IsRoundRequested(assignment.Instance)
             || StandbySchedule.IsAwaitedByUpdate(state, assignment, copy)
             || StandbySchedule.IsAwaitedByFailover(state, assignment, copy);
     }
@@ -103,48 +103,48 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
         var isOffered = run.CanTalk(machine, source)
             && known?.Node == source.Id
             && CopyPolicy.MayOverwriteStandby(known, machine.Id, isDiskVerified: true)
-            && HomeFolders.Problem(known, home) is null;
+            && HomeFolders.FindDataError(known, home) is null;
         if (!isOffered)
         {
             End(round, "the home is not available");
             return;
         }
 
-        folder.Make();
-        folder.PutReplacedAside(run.Now.AddMilliseconds(CopyPolicy.DefaultRetentionMs), _ => true);
+        folder.Create();
+        folder.MoveReplacedAside(run.Now.AddMilliseconds(CopyPolicy.DefaultRetentionMs), _ => true);
         var tree = folder.Next;
         new FolderImage(home).WriteTo(folder.TreeOf(tree));
         File.WriteAllBytes(folder.FilesOf(tree), []);
         source.DiskTimeMs = run.Cluster.NowMs;
         var history = round.Assignment.History;
-        var whole = new WholeTree(tree, run.Cluster.NowMs, HeldMs: 1) { Lineage = history.Lineage, Term = history.StandbyTerm };
+        var whole = new CompleteCopy(tree, run.Cluster.NowMs, HeldMs: 1) { Lineage = history.Lineage, Term = history.StandbyTerm };
         machine.Node.Later(run.Cluster.Delay(MaxStageMs), () => Complete(round, whole));
     }
 
     private void ReleaseUnneededTrees(Round round, StandbyFolder folder)
     {
         var instance = round.Assignment.Instance;
-        var whole = folder.Whole;
+        var whole = folder.Complete;
         if (whole is { Job: > 0 } && CopyPolicy.IsJobOver(round.State, whole.Job))
         {
-            folder.Free();
+            folder.Release();
         }
 
         if (folder.Kept is { } kept
             && CopyPolicy.HasPreUpdateCopyExpired(round.State, instance, machine.Id, kept.MomentMs, run.Cluster.NowMs))
         {
-            folder.KeepNothing();
+            folder.ReleasePreUpdateCopy();
         }
     }
 
-    private void Complete(Round round, WholeTree whole)
+    private void Complete(Round round, CompleteCopy whole)
     {
         var instance = round.Assignment.Instance;
         var folder = FolderOf(instance);
-        var before = folder.Whole is { } previous ? DataFile.Read(folder.TreeOf(previous.Tree)).Write : 0;
+        var before = folder.Complete is { } previous ? DataFile.Read(folder.TreeOf(previous.Tree)).Write : 0;
         try
         {
-            folder.Note(whole);
+            folder.MarkComplete(whole);
         }
         catch (IOException failure)
         {
@@ -156,13 +156,13 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
         run.Checker.OnStandbyOverwritten(machine, instance, before, DataFile.Read(folder.TreeOf(whole.Tree)).Write);
         if (round.IsAsked)
         {
-            Book.Answer(instance);
+            Book.CompleteRound(instance);
         }
 
         if (StandbySchedule.VersionToKeep(round.State, round.Assignment, Book.Find(instance)?.Kept) is { } version)
         {
-            folder.Keep(version, StandbySchedule.ReplacesKeptCopy(round.State, round.Assignment));
-            Book.Ask(instance, rounds: 1);
+            folder.SetExpiry(version, StandbySchedule.ReplacesKeptCopy(round.State, round.Assignment));
+            Book.RequestRounds(instance, rounds: 1);
         }
 
         End(round, "");
@@ -177,10 +177,10 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
 
     private void Report(InstanceId instance, string problem)
     {
-        var whole = FolderOf(instance).Whole;
+        var whole = FolderOf(instance).Complete;
         Book.Put(instance, new StandbyCopy(whole?.MomentMs ?? 0, whole?.HeldMs ?? 0, problem)
         {
-            Kept = FolderOf(instance).Kept is { } kept ? new KeptCopy(kept.Version, kept.MomentMs) : null,
+            PreUpdate = FolderOf(instance).Kept is { } kept ? new PreUpdateSnapshot(kept.Version, kept.MomentMs) : null,
             Lineage = whole?.Lineage ?? 0,
             Term = whole?.Term ?? 0,
         });

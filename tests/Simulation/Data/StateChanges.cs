@@ -15,12 +15,12 @@ internal static class StateChanges
         .. state.Running.Components.Values.Select(Describe),
         .. state.Running.Assignments.All.Select(
             item => $"{item.Node} version {item.SpecVersion} wanted {item.Wanted} {item.History.Lineage}"),
-        .. state.Nodes.Living.Where(node => node.State is NodeState.Dead or NodeState.Decommissioning).Select(Describe),
+        .. state.Nodes.Active.Where(node => node.State is NodeState.Dead or NodeState.Decommissioning).Select(Describe),
     ]);
 
     private static IEnumerable<string> Lines(ClusterState state) =>
     [
-        .. state.Nodes.Living.Select(Describe),
+        .. state.Nodes.Active.Select(Describe),
         .. state.Running.Components.Values.Select(Describe),
         .. state.Jobs.Values.Select(Describe),
         .. state.Running.Assignments.All.Select(assignment => Describe(state, assignment)),

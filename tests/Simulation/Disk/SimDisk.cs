@@ -11,19 +11,19 @@ public sealed class SimDisk(int seed) : IDisk
 {
     private readonly Random _random = new(seed);
     private readonly List<Action<Dictionary<string, SimFile>>> _pending = [];
-    private Dictionary<string, SimFile> _seen = [];
-    private Dictionary<string, SimFile> _platter = [];
+    private Dictionary<string, SimFile> _visible = [];
+    private Dictionary<string, SimFile> _durable = [];
 
     public SimDiskFaults Faults { get; } = new();
 
     /// <summary>The number of crashes so far. Files opened before the last crash can no longer be used.</summary>
     public int Boots { get; private set; }
 
-    public IReadOnlyList<string> List() => [.. _seen.Keys];
+    public IReadOnlyList<string> List() => [.. _visible.Keys];
 
     public IDiskFile Create(string name, long size)
     {
-        if (_seen.ContainsKey(name))
+        if (_visible.ContainsKey(name))
         {
             throw new DiskException($"Creating {name} failed: the file exists (simulated).");
         }
@@ -60,7 +60,7 @@ public sealed class SimDisk(int seed) : IDisk
         }
 
         _pending.Clear();
-        _platter = new(_seen);
+        _durable = new(_visible);
     }
 
     /// <summary>Simulates a power cut. The disk keeps only the data that survived.</summary>
@@ -69,38 +69,38 @@ public sealed class SimDisk(int seed) : IDisk
         Boots++;
         foreach (var change in _pending.Take(_random.Next(_pending.Count + 1)))
         {
-            change(_platter);
+            change(_durable);
         }
 
         _pending.Clear();
-        foreach (var (_, file) in _platter.OrderBy(pair => pair.Key, StringComparer.Ordinal))
+        foreach (var (_, file) in _durable.OrderBy(pair => pair.Key, StringComparer.Ordinal))
         {
             file.Crash(_random);
         }
 
-        _seen = new(_platter);
+        _visible = new(_durable);
     }
 
     /// <summary>Corrupts a file without the program noticing.</summary>
     public void FlipBit(string name, long offset, int bit) => Find(name).FlipBit(offset, bit);
 
     /// <summary>Flips a random bit in a random file. Does nothing if there are no files.</summary>
-    public void FlipSomeBit(Func<int, int> below)
+    public void FlipSomeBit(Func<int, int> nextBelow)
     {
-        if (_seen.Count > 0)
+        if (_visible.Count > 0)
         {
-            var (_, file) = _seen.OrderBy(pair => pair.Key, StringComparer.Ordinal).ElementAt(below(_seen.Count));
-            file.FlipBit(below((int)Math.Max(1, file.Length)), below(8));
+            var (_, file) = _visible.OrderBy(pair => pair.Key, StringComparer.Ordinal).ElementAt(nextBelow(_visible.Count));
+            file.FlipBit(nextBelow((int)Math.Max(1, file.Length)), nextBelow(8));
         }
     }
 
     private void Change(Action<Dictionary<string, SimFile>> change)
     {
-        change(_seen);
+        change(_visible);
         _pending.Add(change);
     }
 
-    private SimFile Find(string name) => _seen.TryGetValue(name, out var file)
+    private SimFile Find(string name) => _visible.TryGetValue(name, out var file)
         ? file
         : throw new DiskException($"Opening {name} failed: no such file (simulated).");
 }

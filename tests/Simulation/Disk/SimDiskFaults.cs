@@ -32,14 +32,14 @@ public sealed class SimDiskFaults
         }
 
         FreeBytes -= beyondEnd;
-        return CountsDown(ShortWrite, left => ShortWrite = left) ? bytes / 2 : bytes;
+        return CountsDown(ShortWrite, remaining => ShortWrite = remaining) ? bytes / 2 : bytes;
     }
 
-    internal bool FlushFails() => CountsDown(FailingFlush, left => FailingFlush = left);
+    internal bool FlushFails() => CountsDown(FailingFlush, remaining => FailingFlush = remaining);
 
-    private static bool CountsDown(int left, Action<int> set)
+    private static bool CountsDown(int remaining, Action<int> set)
     {
-        set(Math.Max(0, left - 1));
-        return left == 1;
+        set(Math.Max(0, remaining - 1));
+        return remaining == 1;
     }
 }

@@ -9,8 +9,8 @@ internal sealed class SimFile(long length)
     private const int SectorSize = 512;
 
     private readonly List<(long Offset, byte[] Bytes)> _pending = [];
-    private byte[] _seen = [];
-    private byte[] _platter = [];
+    private byte[] _visible = [];
+    private byte[] _durable = [];
     private long _durableLength;
 
     public long Length { get; private set; } = length;
@@ -18,15 +18,15 @@ internal sealed class SimFile(long length)
     public int Read(long offset, Span<byte> buffer)
     {
         var count = (int)Math.Clamp(Length - offset, 0, buffer.Length);
-        var known = (int)Math.Clamp(_seen.Length - offset, 0, count);
-        _seen.AsSpan(known == 0 ? 0 : (int)offset, known).CopyTo(buffer);
+        var known = (int)Math.Clamp(_visible.Length - offset, 0, count);
+        _visible.AsSpan(known == 0 ? 0 : (int)offset, known).CopyTo(buffer);
         buffer[known..count].Clear();
         return count;
     }
 
     public void Write(long offset, ReadOnlySpan<byte> bytes)
     {
-        Put(ref _seen, offset, bytes);
+        Put(ref _visible, offset, bytes);
         _pending.Add((offset, bytes.ToArray()));
         Length = Math.Max(Length, offset + bytes.Length);
     }
@@ -35,7 +35,7 @@ internal sealed class SimFile(long length)
     {
         foreach (var (offset, bytes) in _pending)
         {
-            Put(ref _platter, offset, bytes);
+            Put(ref _durable, offset, bytes);
         }
 
         _pending.Clear();
@@ -49,8 +49,8 @@ internal sealed class SimFile(long length)
 
     public void FlipBit(long offset, int bit)
     {
-        Flip(ref _seen, offset, bit);
-        Flip(ref _platter, offset, bit);
+        Flip(ref _visible, offset, bit);
+        Flip(ref _durable, offset, bit);
     }
 
     public void Crash(Random random)
@@ -67,8 +67,8 @@ internal sealed class SimFile(long length)
 
         _pending.Clear();
         Length = _durableLength;
-        _seen = _platter.AsSpan(0, (int)Math.Min(Length, _platter.Length)).ToArray();
-        _platter = [.. _seen];
+        _visible = _durable.AsSpan(0, (int)Math.Min(Length, _durable.Length)).ToArray();
+        _durable = [.. _visible];
     }
 
     private static IEnumerable<long> SectorsOf((long Offset, byte[] Bytes) write)
@@ -107,7 +107,7 @@ internal sealed class SimFile(long length)
         {
             var from = Math.Max(offset, start);
             var to = Math.Min(offset + bytes.Length, end);
-            Put(ref _platter, from, bytes.AsSpan((int)(from - offset), (int)(to - from)));
+            Put(ref _durable, from, bytes.AsSpan((int)(from - offset), (int)(to - from)));
         }
     }
 }

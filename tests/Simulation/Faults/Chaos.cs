@@ -15,20 +15,20 @@ public sealed class Chaos
     {
         _cluster = cluster;
         var faults = cluster.Options.Faults;
-        Weigh(faults.PowerCuts, () => Down(machine => machine.CutPower()));
-        Weigh(faults.Kills, () => Down(machine => machine.Kill("kill -9")));
-        Weigh(faults.Pauses, Pause);
-        Weigh(faults.Partitions, () => new Partitioner(cluster).Part());
-        Weigh(faults.Isolations, () => new Partitioner(cluster).Isolate());
-        Weigh(faults.SlowDisks, SlowDisk);
-        Weigh(faults.HangingDisks, HangDisk);
-        Weigh(faults.FailingFlushes, () => Any().Disk.Faults.FailingFlush = 1 + Random.Next(4));
-        Weigh(faults.Transfers, Transfer);
-        Weigh(faults.Joins, Join);
-        Weigh(faults.Removals, Remove);
-        Weigh(faults.Wipes, Wipe);
-        Weigh(faults.Blackouts, Blackout);
-        Weigh(faults.BitFlips, FlipBit);
+        AddFault(faults.PowerCuts, () => Down(machine => machine.CutPower()));
+        AddFault(faults.Kills, () => Down(machine => machine.Kill("kill -9")));
+        AddFault(faults.Pauses, Pause);
+        AddFault(faults.Partitions, () => new Partitioner(cluster).Partition());
+        AddFault(faults.Isolations, () => new Partitioner(cluster).Isolate());
+        AddFault(faults.SlowDisks, SlowDisk);
+        AddFault(faults.HangingDisks, HangDisk);
+        AddFault(faults.FailingFlushes, () => PickMachine().Disk.Faults.FailingFlush = 1 + Random.Next(4));
+        AddFault(faults.Transfers, Transfer);
+        AddFault(faults.Joins, Join);
+        AddFault(faults.Removals, Remove);
+        AddFault(faults.Wipes, Wipe);
+        AddFault(faults.Blackouts, Blackout);
+        AddFault(faults.BitFlips, FlipBit);
     }
 
     private SeededRandom Random => _cluster.Random;
@@ -39,7 +39,7 @@ public sealed class Chaos
     {
         if (_faults.Count > 0)
         {
-            _cluster.Heart.After(Random.Next((int)(2 * _cluster.Options.Faults.Pace * SimOptions.Tick)), Next);
+            _cluster.Scheduler.After(Random.Next((int)(2 * _cluster.Options.Faults.MeanIntervalTicks * SimOptions.Tick)), Next);
         }
     }
 
@@ -55,15 +55,15 @@ public sealed class Chaos
         }
     }
 
-    private void Weigh(int weight, Action fault) => _faults.AddRange(Enumerable.Repeat(fault, weight));
+    private void AddFault(int weight, Action fault) => _faults.AddRange(Enumerable.Repeat(fault, weight));
 
-    private Machine Any() => Random.Next(3) == 0 && _cluster.Leader() is { } leader
+    private Machine PickMachine() => Random.Next(3) == 0 && _cluster.Leader() is { } leader
         ? leader
         : _cluster.Machines[Random.Next(_cluster.Machines.Count)];
 
     private void Down(Action<Machine> how)
     {
-        var machine = Any();
+        var machine = PickMachine();
         how(machine);
         _cluster.StartLater(machine);
     }
@@ -79,26 +79,26 @@ public sealed class Chaos
 
     private void Pause()
     {
-        var machine = Any();
+        var machine = PickMachine();
         if (machine.IsUp)
         {
             machine.Pause();
-            _cluster.Heart.After(Random.Next((int)(5 * Election)), machine.Resume);
+            _cluster.Scheduler.After(Random.Next((int)(5 * Election)), machine.Resume);
         }
     }
 
     private void SlowDisk()
     {
-        var machine = Any();
+        var machine = PickMachine();
         machine.FlushDelay = SimOptions.Tick * (1 + Random.Next(20));
-        _cluster.Heart.After(Random.Next((int)(10 * Election)), () => machine.FlushDelay = SimOptions.Tick / 4);
+        _cluster.Scheduler.After(Random.Next((int)(10 * Election)), () => machine.FlushDelay = SimOptions.Tick / 4);
     }
 
     private void HangDisk()
     {
-        var machine = Any();
+        var machine = PickMachine();
         machine.HangDisk();
-        _cluster.Heart.After(Random.Next((int)(20 * Election)), machine.MendDisk);
+        _cluster.Scheduler.After(Random.Next((int)(20 * Election)), machine.UnblockDisk);
     }
 
     private void Transfer()
@@ -106,13 +106,13 @@ public sealed class Chaos
         if (_cluster.Leader() is { } leader)
         {
             var to = Random.Next(2) == 0 ? default : _cluster.Machines[Random.Next(_cluster.Machines.Count)].Member;
-            leader.Now(() => leader.Process!.Ask(token => new ReplicaEvent.TransferAsked(token, to), _ => { }));
+            leader.Now(() => leader.Process!.Submit(token => new ReplicaEvent.TransferAsked(token, to), _ => { }));
         }
     }
 
     private void Join()
     {
-        if (!_cluster.Operator.IsBusy && _cluster.Settled() is { } settled
+        if (!_cluster.Operator.IsBusy && _cluster.SettledConfiguration() is { } settled
             && _cluster.Machines.FirstOrDefault(m => settled.Find(m.Member) is null) is { } spare)
         {
             var wanted = Random.Next(4) == 0 ? (WantedRole)(1 + Random.Next(3)) : WantedRole.Auto;
@@ -122,7 +122,7 @@ public sealed class Chaos
 
     private void Remove()
     {
-        if (!_cluster.Operator.IsBusy && _cluster.Settled() is { } settled && settled.Members.Count > 1)
+        if (!_cluster.Operator.IsBusy && _cluster.SettledConfiguration() is { } settled && settled.Members.Count > 1)
         {
             _cluster.Operator.Remove(settled.Members.Keys.ElementAt(Random.Next(settled.Members.Count)));
         }
@@ -130,7 +130,7 @@ public sealed class Chaos
 
     private void Wipe()
     {
-        if (Expendable() is var (machine, member))
+        if (PickExpendable() is var (machine, member))
         {
             Lose(machine, member);
         }
@@ -138,12 +138,12 @@ public sealed class Chaos
 
     private void FlipBit()
     {
-        if (Expendable() is not var (machine, member))
+        if (PickExpendable() is not var (machine, member))
         {
             return;
         }
 
-        if (machine.IsWholeAfterABitFlipped())
+        if (machine.SurvivesBitFlip())
         {
             _cluster.StartLater(machine);
         }
@@ -156,9 +156,9 @@ public sealed class Chaos
     /// <summary>
     /// Picks a member whose disk may be lost without losing a majority of disks. That case needs forced recovery.
     /// </summary>
-    private (Machine Machine, Member Member)? Expendable()
+    private (Machine Machine, Member Member)? PickExpendable()
     {
-        if (_cluster.Operator.IsBusy || _cluster.Settled() is not { } settled)
+        if (_cluster.Operator.IsBusy || _cluster.SettledConfiguration() is not { } settled)
         {
             return null;
         }

@@ -8,7 +8,7 @@ namespace Simulation;
 public sealed record FaultOptions
 {
     /// <summary>Mean time between two faults, in ticks.</summary>
-    public required int Pace { get; init; }
+    public required int MeanIntervalTicks { get; init; }
 
     public required int PowerCuts { get; init; }
 
@@ -54,7 +54,7 @@ public sealed record FaultOptions
     /// <summary>No faults.</summary>
     public static FaultOptions None { get; } = new()
     {
-        Pace = 1, PowerCuts = 0, Kills = 0, Pauses = 0, Partitions = 0, SlowDisks = 0, FailingFlushes = 0, Transfers = 0,
+        MeanIntervalTicks = 1, PowerCuts = 0, Kills = 0, Pauses = 0, Partitions = 0, SlowDisks = 0, FailingFlushes = 0, Transfers = 0,
         Joins = 0, Removals = 0, Wipes = 0, Blackouts = 0, Batching = 0, SnapshotFailure = 0, Drift = 0,
     };
 
@@ -63,7 +63,7 @@ public sealed record FaultOptions
         int Weight() => random.Next(3) == 0 ? 0 : 1 + random.Next(4);
         return new FaultOptions
         {
-            Pace = 8 + random.Next(40),
+            MeanIntervalTicks = 8 + random.Next(40),
             PowerCuts = Weight(),
             Kills = Weight(),
             Pauses = Weight(),

@@ -11,14 +11,14 @@ namespace Simulation;
 /// </summary>
 public sealed class Operator(Cluster cluster)
 {
-    private const int AskEveryTicks = 4;
+    private const int RetryIntervalTicks = 4;
 
     private SeededRandom Random => cluster.Random;
 
     /// <summary>The membership change in progress, or null if there is none.</summary>
-    public string? Wish { get; private set; }
+    public string? Goal { get; private set; }
 
-    public bool IsBusy => Wish is not null;
+    public bool IsBusy => Goal is not null;
 
     /// <summary>Adds a spare machine as a learner.</summary>
     public void Join(Machine machine, WantedRole wanted)
@@ -26,10 +26,10 @@ public sealed class Operator(Cluster cluster)
         machine.Format(ReadOnlyMemory<byte>.Empty);
         machine.Start();
         var member = Newcomer(machine, wanted);
-        Pursue($"join {member.Id}", 200, c => c.Find(member.Id) is not null, _ => Put(member));
+        RetryUntilDone($"join {member.Id}", 200, c => c.Find(member.Id) is not null, _ => Put(member));
     }
 
-    public void Remove(MemberId member) => Pursue(
+    public void Remove(MemberId member) => RetryUntilDone(
         $"remove {member}",
         50,
         c => c.Find(member) is null,
@@ -40,7 +40,7 @@ public sealed class Operator(Cluster cluster)
     {
         var newcomer = Wiped(machine, lost);
         cluster.Checks.Voters.MayBeTwo = true;
-        Pursue(
+        RetryUntilDone(
             $"rejoin of {lost.Id} as {newcomer.Id}",
             int.MaxValue,
             c => c.Find(lost.Id) is null && c.Find(newcomer.Id) is not null,
@@ -54,7 +54,7 @@ public sealed class Operator(Cluster cluster)
     public void RejoinInSteps(Machine machine, Member lost)
     {
         var newcomer = Wiped(machine, lost);
-        Pursue(
+        RetryUntilDone(
             $"rejoin of {lost.Id} as {newcomer.Id} in steps",
             int.MaxValue,
             c => c.Find(lost.Id) is null && c.Find(newcomer.Id) is not null,
@@ -87,30 +87,30 @@ public sealed class Operator(Cluster cluster)
         return Newcomer(machine, lost.Wanted);
     }
 
-    private void Pursue(string what, int attempts, Func<Configuration, bool> isDone, Func<Configuration, Func<long, ReplicaEvent>?> step)
+    private void RetryUntilDone(string what, int attempts, Func<Configuration, bool> isDone, Func<Configuration, Func<long, ReplicaEvent>?> step)
     {
-        Wish = what;
+        Goal = what;
         cluster.Trace.Add("op", $"wants: {what}");
-        Look(attempts);
+        Poll(attempts);
 
-        void Look(int left)
+        void Poll(int attemptsLeft)
         {
             var machine = cluster.Leader();
             var leader = machine?.Process;
             var isSettled = leader is not null && !leader.Core.Configuration.IsJoint && leader.Core.ConfigurationIndex <= leader.Core.Commit;
-            if (left == 0 || (isSettled && isDone(leader!.Core.Configuration)))
+            if (attemptsLeft == 0 || (isSettled && isDone(leader!.Core.Configuration)))
             {
-                Wish = null;
-                cluster.Trace.Add("op", $"{(left == 0 ? "gives up" : "done")}: {what}");
+                Goal = null;
+                cluster.Trace.Add("op", $"{(attemptsLeft == 0 ? "gives up" : "done")}: {what}");
                 return;
             }
 
-            if (isSettled && step(leader!.Core.Configuration) is { } question)
+            if (isSettled && step(leader!.Core.Configuration) is { } request)
             {
-                machine!.Now(() => leader.Ask(question, _ => { }));
+                machine!.Now(() => leader.Submit(request, _ => { }));
             }
 
-            cluster.Heart.After((AskEveryTicks * SimOptions.Tick) + Random.Next((int)SimOptions.Tick), () => Look(left - 1));
+            cluster.Scheduler.After((RetryIntervalTicks * SimOptions.Tick) + Random.Next((int)SimOptions.Tick), () => Poll(attemptsLeft - 1));
         }
     }
 }

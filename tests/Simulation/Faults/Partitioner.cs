@@ -21,16 +21,16 @@ public sealed class Partitioner(Cluster cluster)
 
         var tick = leader.TickLength;
         leader.TickLength = slow;
-        cluster.Network.Links.Part([leader.Number], [.. cluster.Machines.Select(m => m.Number)]);
+        cluster.Network.Links.Partition([leader.Number], [.. cluster.Machines.Select(m => m.Number)]);
         cluster.Trace.Add("net", $"has {leader.Name} alone");
-        cluster.Heart.After(4 * cluster.Options.Replica.Raft.ElectionTicks * SimOptions.Tick, () =>
+        cluster.Scheduler.After(4 * cluster.Options.Replica.Raft.ElectionTicks * SimOptions.Tick, () =>
         {
             leader.TickLength = tick;
             Heal();
         });
     }
 
-    public void Part()
+    public void Partition()
     {
         var machines = Shuffled();
         if (machines.Count < 2)
@@ -43,21 +43,21 @@ public sealed class Partitioner(Cluster cluster)
         switch (Random.Next(4))
         {
             case 0:
-                links.Part(machines[..cut], machines[cut..]);
+                links.Partition(machines[..cut], machines[cut..]);
                 break;
             case 1:
-                links.Part([cluster.Leader()?.Number ?? machines[0]], machines);
+                links.Partition([cluster.Leader()?.Number ?? machines[0]], machines);
                 break;
             case 2:
                 CutOneWay(machines, cut);
                 break;
             default:
-                links.Part(machines[1..(1 + (machines.Count / 2))], machines[(1 + (machines.Count / 2))..]);
+                links.Partition(machines[1..(1 + (machines.Count / 2))], machines[(1 + (machines.Count / 2))..]);
                 break;
         }
 
         cluster.Trace.Add("net", "is partitioned");
-        cluster.Heart.After(Random.Next((int)(8 * cluster.Options.Replica.Raft.ElectionTicks * SimOptions.Tick)), Heal);
+        cluster.Scheduler.After(Random.Next((int)(8 * cluster.Options.Replica.Raft.ElectionTicks * SimOptions.Tick)), Heal);
     }
 
     private void Heal()

@@ -17,7 +17,7 @@ public sealed class DataMutationTests(ITestOutputHelper output)
     {
         using var copy = new MutatedCopy();
         var missed = new List<string>();
-        foreach (var mutant in MutationFactAttribute.Of(DataMutants.All))
+        foreach (var mutant in MutationFactAttribute.Selected(DataMutants.All))
         {
             var rule = DataMutants.All.ToList().IndexOf(mutant) + 1;
             var test = rule <= LastRuleOfFaults ? nameof(MixedOperationTests) : nameof(OperationPairTests);

@@ -11,7 +11,7 @@ public sealed class MutatedCopy : IDisposable
     private const string Tests = "tests/Simulation/bin/Release/net10.0";
 
     // Analyzers are disabled: their warnings about a planted bug are irrelevant, and they take a third of the build time.
-    private const string Quickly = "-c Release -v q --nologo -p:TreatWarningsAsErrors=false -p:RunAnalyzers=false";
+    private const string FastBuildOptions = "-c Release -v q --nologo -p:TreatWarningsAsErrors=false -p:RunAnalyzers=false";
 
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(15);
 
@@ -45,8 +45,8 @@ public sealed class MutatedCopy : IDisposable
 
         // Only the mutated library is rebuilt. The existing simulator binary loads it.
         var project = mutant.File.Split('/')[0];
-        var (library, whole) = (Path.Combine(_root, Tests, project + ".dll"), Path.Combine(_root, project + ".whole"));
-        File.Move(library, whole);
+        var (library, backup) = (Path.Combine(_root, Tests, project + ".dll"), Path.Combine(_root, project + ".whole"));
+        File.Move(library, backup);
         try
         {
             Build($"src/{project} --no-restore --no-dependencies");
@@ -56,7 +56,7 @@ public sealed class MutatedCopy : IDisposable
         finally
         {
             File.WriteAllText(path, original);
-            File.Move(whole, library, overwrite: true);
+            File.Move(backup, library, overwrite: true);
         }
     }
 
@@ -64,8 +64,8 @@ public sealed class MutatedCopy : IDisposable
 
     private void Build(string project)
     {
-        var (built, problems) = Dotnet($"build {project} {Quickly}", seeds: 1);
-        Assert.True(built == 0, problems);
+        var (exitCode, output) = Dotnet($"build {project} {FastBuildOptions}", seeds: 1);
+        Assert.True(exitCode == 0, output);
     }
 
     /// <summary>Returns the unmodified content of the file that the bug is planted in.</summary>

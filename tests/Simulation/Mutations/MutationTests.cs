@@ -31,7 +31,7 @@ public sealed partial class MutationTests(ITestOutputHelper output)
     {
         using var copy = new MutatedCopy();
         var missed = new List<string>();
-        foreach (var mutant in MutationFactAttribute.Of(mutants))
+        foreach (var mutant in MutationFactAttribute.Selected(mutants))
         {
             var found = FailedSeed().Match(copy.Run(mutant, test, seeds));
             output.WriteLine($"{mutant.Name}: {(found.Success ? $"found by seed {found.Groups["seed"]}: {found.Groups["what"].Value.Trim()}" : $"not found in {seeds} seeds")}");

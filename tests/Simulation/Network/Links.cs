@@ -5,7 +5,7 @@ public sealed class Links
 {
     private readonly HashSet<(int From, int To)> _cut = [];
 
-    public bool AreWhole => _cut.Count == 0;
+    public bool AreAllUp => _cut.Count == 0;
 
     public bool Reaches(int from, int to) => !_cut.Contains((from, to));
 
@@ -14,7 +14,7 @@ public sealed class Links
     public void CutOneWay(int from, int to) => _cut.Add((from, to));
 
     /// <summary>Cuts the links between the two sets of machines in both directions.</summary>
-    public void Part(IReadOnlyCollection<int> left, IReadOnlyCollection<int> right)
+    public void Partition(IReadOnlyCollection<int> left, IReadOnlyCollection<int> right)
     {
         foreach (var (one, other) in left.SelectMany(_ => right, (one, other) => (one, other)))
         {

@@ -6,9 +6,9 @@ namespace Simulation;
 
 /// <summary>Carries messages as bytes through the real codec, and drops, duplicates, delays and reorders them.</summary>
 /// <param name="deliver">Delivers a message to a machine.</param>
-public sealed class SimNetwork(Heart heart, SeededRandom random, Trace trace, Action<int, Message> deliver)
+public sealed class SimNetwork(EventScheduler scheduler, SeededRandom random, Trace trace, Action<int, Message> deliver)
 {
-    private readonly Dictionary<MemberId, int> _places = [];
+    private readonly Dictionary<MemberId, int> _machineOf = [];
 
     public NetworkOptions Options { get; set; } = NetworkOptions.Healthy;
 
@@ -18,11 +18,11 @@ public sealed class SimNetwork(Heart heart, SeededRandom random, Trace trace, Ac
     /// Routes messages for <paramref name="member"/> to <paramref name="machine"/>, even after another member has taken over that
     /// machine.
     /// </summary>
-    public void Place(MemberId member, int machine) => _places[member] = machine;
+    public void Register(MemberId member, int machine) => _machineOf[member] = machine;
 
     public void Send(int from, Message message)
     {
-        if (!_places.TryGetValue(message.To, out var to))
+        if (!_machineOf.TryGetValue(message.To, out var to))
         {
             return;
         }
@@ -35,7 +35,7 @@ public sealed class SimNetwork(Heart heart, SeededRandom random, Trace trace, Ac
 
         if (copies == 0)
         {
-            Say(from, message, "lost");
+            Log(from, message, "lost");
         }
 
         if (copies > 0)
@@ -44,7 +44,7 @@ public sealed class SimNetwork(Heart heart, SeededRandom random, Trace trace, Ac
             var bytes = MessageCodec.Encode(message).ToArray();
             for (var i = 0; i < copies; i++)
             {
-                heart.After(Delay(), () => Arrive(from, to, bytes));
+                scheduler.After(Delay(), () => Arrive(from, to, bytes));
             }
         }
     }
@@ -62,15 +62,15 @@ public sealed class SimNetwork(Heart heart, SeededRandom random, Trace trace, Ac
         }
         else
         {
-            Say(from, message, "cut off");
+            Log(from, message, "cut off");
         }
     }
 
-    private void Say(int from, Message message, string what)
+    private void Log(int from, Message message, string what)
     {
         if (trace.IsOn)
         {
-            trace.Add($"n{from}", $"{what}: {Describe.Of(message)}");
+            trace.Add($"n{from}", $"{what}: {Describe.Format(message)}");
         }
     }
 }

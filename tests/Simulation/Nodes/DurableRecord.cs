@@ -17,7 +17,7 @@ public sealed class DurableRecord
 
     public LogIndex Last => _base.Index + _terms.Count;
 
-    public static DurableRecord Of(DurableLog log)
+    public static DurableRecord From(DurableLog log)
     {
         var record = new DurableRecord();
         record.Reset(log.Base.Position, log.HardState);
@@ -57,20 +57,20 @@ public sealed class DurableRecord
     /// Returns whether another log contains all of this record, and whether it contains everything except possibly the last
     /// flush.
     /// </summary>
-    public (bool All, bool AllButTheLastFlush) HeldBy(DurableRecord other)
+    public (bool All, bool AllButTheLastFlush) ContainedIn(DurableRecord other)
     {
-        var held = _base.Index;
-        while (held < Last && other.Holds(new LogPosition(held.Next(), _terms[(int)(held - _base.Index)])))
+        var matched = _base.Index;
+        while (matched < Last && other.Contains(new LogPosition(matched.Next(), _terms[(int)(matched - _base.Index)])))
         {
-            held = held.Next();
+            matched = matched.Next();
         }
 
         var sameState = other.HardState.Term >= HardState.Term && (other.HardState.Term > HardState.Term || other.HardState.VotedFor == HardState.VotedFor);
-        return (held == Last && sameState, held >= LogIndex.Min(_beforeLastFlush, Last));
+        return (matched == Last && sameState, matched >= LogIndex.Min(_beforeLastFlush, Last));
     }
 
     /// <summary>Entries before the base count as present, because they were applied and are therefore committed.</summary>
-    public bool Holds(LogPosition position) =>
+    public bool Contains(LogPosition position) =>
         position.Index < _base.Index
         || position == _base
         || (position.Index > _base.Index && position.Index <= Last && _terms[(int)(position.Index - _base.Index) - 1] == position.Term);

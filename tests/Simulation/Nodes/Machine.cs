@@ -13,10 +13,10 @@ public sealed class Machine(int number, Cluster cluster)
     /// <summary>Offset that gives the members of a later epoch distinct ids.</summary>
     private const int FirstRecovered = 8;
 
-    private readonly Queue<Action> _held = new();
+    private readonly Queue<Action> _deferred = new();
     private readonly Queue<Action> _hung = new();
     private int _disks;
-    private int _life;
+    private int _incarnation;
     private bool _isPaused;
 
     public int Number => number;
@@ -44,7 +44,7 @@ public sealed class Machine(int number, Cluster cluster)
     /// <summary>Maximum duration of a flush.</summary>
     public long FlushDelay { get; set; } = SimOptions.Tick / 4;
 
-    /// <summary>Whether flushes neither fail nor return, until <see cref="MendDisk"/>.</summary>
+    /// <summary>Whether flushes neither fail nor return, until <see cref="UnblockDisk"/>.</summary>
     public bool DiskHangs { get; private set; }
 
     /// <summary>The length of a tick on this machine's clock.</summary>
@@ -61,8 +61,8 @@ public sealed class Machine(int number, Cluster cluster)
         Snapshots = new SnapshotFolder();
         var start = new LogBase(LogPosition.Zero, configuration);
         using var log = DurableLog.Create(Disk, new LogIdentity(ClusterId, Member, Epoch.First), start, default, cluster.Options.Log);
-        Durable = DurableRecord.Of(log);
-        cluster.Network.Place(Member, number);
+        Durable = DurableRecord.From(log);
+        cluster.Network.Register(Member, number);
     }
 
     /// <summary>Forced recovery: continues from a survivor's log and state in the next epoch, as a new and only member.</summary>
@@ -78,7 +78,7 @@ public sealed class Machine(int number, Cluster cluster)
             log.Identity with { Member = Member, Epoch = log.Identity.Epoch.Next() },
             new HardState(log.HardState.Term.Next(), MemberId.None, log.HardState.Commit),
             Pryv.Consensus.Wire.ConfigurationCodec.Encode(alone));
-        cluster.Network.Place(Member, number);
+        cluster.Network.Register(Member, number);
     }
 
     /// <summary>
@@ -97,7 +97,7 @@ public sealed class Machine(int number, Cluster cluster)
         }
         catch (DiskException failure)
         {
-            cluster.Say(this, $"cannot start: {failure.Message}");
+            cluster.Log(this, $"cannot start: {failure.Message}");
             cluster.StartLater(this);
         }
     }
@@ -110,9 +110,9 @@ public sealed class Machine(int number, Cluster cluster)
             return;
         }
 
-        cluster.Say(this, $"dies: {why}");
-        _life++;
-        _held.Clear();
+        cluster.Log(this, $"dies: {why}");
+        _incarnation++;
+        _deferred.Clear();
         _hung.Clear();
         _isPaused = false;
         Process.Dispose();
@@ -132,7 +132,7 @@ public sealed class Machine(int number, Cluster cluster)
     /// the last flush, whose loss cannot be detected. Returns false if the log is not intact, in which case the disk counts as
     /// lost.
     /// </summary>
-    public bool IsWholeAfterABitFlipped()
+    public bool SurvivesBitFlip()
     {
         Kill("a bit of its disk is about to turn over");
         Disk.Faults.FailingFlush = 0;
@@ -140,14 +140,14 @@ public sealed class Machine(int number, Cluster cluster)
         try
         {
             using var log = DurableLog.Open(Disk, cluster.Options.Log);
-            var (all, allButTheLastFlush) = Durable.HeldBy(DurableRecord.Of(log));
+            var (all, allButTheLastFlush) = Durable.ContainedIn(DurableRecord.From(log));
             SimulationException.Require(allButTheLastFlush, $"{Name}'s log opens after a bit flipped, and lacks more than its last flush");
-            cluster.Say(this, all ? "has a flipped bit that harms nothing" : "has a flipped bit in its last flush");
+            cluster.Log(this, all ? "has a flipped bit that harms nothing" : "has a flipped bit in its last flush");
             return all;
         }
         catch (LogDamageException damage)
         {
-            cluster.Say(this, $"has a flipped bit: {damage.Message}");
+            cluster.Log(this, $"has a flipped bit: {damage.Message}");
             return false;
         }
     }
@@ -156,14 +156,14 @@ public sealed class Machine(int number, Cluster cluster)
     public void Pause()
     {
         _isPaused = Process is not null;
-        cluster.Say(this, "is paused");
+        cluster.Log(this, "is paused");
     }
 
     public void Resume()
     {
         _isPaused = false;
-        cluster.Say(this, "goes on");
-        while (!_isPaused && _held.TryDequeue(out var action))
+        cluster.Log(this, "goes on");
+        while (!_isPaused && _deferred.TryDequeue(out var action))
         {
             Now(action);
         }
@@ -172,11 +172,11 @@ public sealed class Machine(int number, Cluster cluster)
     public void HangDisk()
     {
         DiskHangs = true;
-        cluster.Say(this, "has a disk that hangs");
+        cluster.Log(this, "has a disk that hangs");
     }
 
     /// <summary>Lets the hanging flushes complete.</summary>
-    public void MendDisk()
+    public void UnblockDisk()
     {
         DiskHangs = false;
         while (!DiskHangs && _hung.TryDequeue(out var action))
@@ -201,10 +201,10 @@ public sealed class Machine(int number, Cluster cluster)
     /// <summary>Runs an action in the process later, unless the process has died by then.</summary>
     public void Later(long delay, Action action)
     {
-        var life = _life;
-        cluster.Heart.After(delay, () =>
+        var incarnation = _incarnation;
+        cluster.Scheduler.After(delay, () =>
         {
-            if (life == _life)
+            if (incarnation == _incarnation)
             {
                 Now(action);
             }
@@ -218,7 +218,7 @@ public sealed class Machine(int number, Cluster cluster)
     {
         if (_isPaused)
         {
-            _held.Enqueue(action);
+            _deferred.Enqueue(action);
             return;
         }
 
@@ -234,7 +234,7 @@ public sealed class Machine(int number, Cluster cluster)
     }
 
     /// <summary>Passes a client's request to the process, or refuses it if no process is running.</summary>
-    public void Ask(Action<SimProcess, Action<bool, object?>> question, Action<bool, object?> answer)
+    public void Request(Action<SimProcess, Action<bool, object?>> request, Action<bool, object?> answer)
     {
         if (Process is not { } process)
         {
@@ -242,7 +242,7 @@ public sealed class Machine(int number, Cluster cluster)
             return;
         }
 
-        Now(() => question(process, answer));
+        Now(() => request(process, answer));
     }
 
     private void Open()
@@ -250,9 +250,9 @@ public sealed class Machine(int number, Cluster cluster)
         var log = DurableLog.Open(Disk, cluster.Options.Log);
         ClusterChecks.Opened(this, log);
         FinishInstall(log);
-        Durable = DurableRecord.Of(log);
+        Durable = DurableRecord.From(log);
         Process = new SimProcess(this, cluster, log);
-        cluster.Say(this, $"starts as {Member}: {Describe.Of(log.HardState)}, log {log.First}..{log.Last}, applied {Store.Current.Applied.Index}");
+        cluster.Log(this, $"starts as {Member}: {Describe.Format(log.HardState)}, log {log.First}..{log.Last}, applied {Store.Current.Applied.Index}");
         cluster.Checks.Started(this);
         Later(TickLength, Tick);
     }
@@ -273,7 +273,7 @@ public sealed class Machine(int number, Cluster cluster)
         var applied = Store.Current.Applied;
         if (applied.Index > log.Last || (applied.Index >= log.Base.Position.Index && log.TermAt(applied.Index) != applied.Term))
         {
-            cluster.Say(this, $"finishes the install of {Describe.Of(applied)}");
+            cluster.Log(this, $"finishes the install of {Describe.Format(applied)}");
             log.Reset(new LogBase(applied, Store.Current.Configuration), log.HardState with { Commit = applied.Index });
         }
     }

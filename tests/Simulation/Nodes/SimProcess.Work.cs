@@ -7,7 +7,7 @@ namespace Simulation;
 /// <summary>Carries out effects, simulating the threads for the log, the state machine and snapshots.</summary>
 public sealed partial class SimProcess
 {
-    private long SomeTime => 1 + Random.Next((int)SimOptions.Tick / 4);
+    private long RandomDelay => 1 + Random.Next((int)SimOptions.Tick / 4);
 
     private void Persist(ReplicaEffect.Persist write, Action done)
     {
@@ -19,22 +19,22 @@ public sealed partial class SimProcess
             _cluster.Checks.Persisted(_machine, write.Entries);
             if (_cluster.Trace.IsOn)
             {
-                _cluster.Say(_machine, $"has on disk {Describe.Of(write.HardState)} [{string.Join(" ", write.Entries.Select(Describe.Of))}]");
+                _cluster.Log(_machine, $"has on disk {Describe.Format(write.HardState)} [{string.Join(" ", write.Entries.Select(Describe.Format))}]");
             }
 
             done();
-            Happen(new ReplicaEvent.Persisted(write.Batch));
+            Step(new ReplicaEvent.Persisted(write.Batch));
         });
     }
 
-    private void Compact(ReplicaEffect.Compact cut, Action done) => _machine.Later(SomeTime, () =>
+    private void Compact(ReplicaEffect.Compact cut, Action done) => _machine.Later(RandomDelay, () =>
     {
         _log.CompactTo(cut.Index);
-        _cluster.Say(_machine, $"compacts to {cut.Index}");
+        _cluster.Log(_machine, $"compacts to {cut.Index}");
         done();
     });
 
-    private void Apply(ReplicaEffect.Apply apply, Action done) => _machine.Later(SomeTime, () =>
+    private void Apply(ReplicaEffect.Apply apply, Action done) => _machine.Later(RandomDelay, () =>
     {
         var results = new List<object?>();
         foreach (var entry in apply.Entries)
@@ -49,22 +49,22 @@ public sealed partial class SimProcess
             Answer(answer);
         }
 
-        Happen(new ReplicaEvent.Applied(apply.Entries[^1].Index));
+        Step(new ReplicaEvent.Applied(apply.Entries[^1].Index));
     });
 
     /// <summary>Runs concurrently with the state machine's work, as in production.</summary>
     private void Checkpoint() => _machine.AfterFlush(() =>
     {
         _machine.Store.Checkpoint();
-        Happen(new ReplicaEvent.Checkpointed(_machine.Store.Current.Applied.Index));
+        Step(new ReplicaEvent.Checkpointed(_machine.Store.Current.Applied.Index));
     });
 
-    private void TakeSnapshot(Action done) => _machine.Later(SomeTime, () =>
+    private void TakeSnapshot(Action done) => _machine.Later(RandomDelay, () =>
     {
         done();
         if (Random.NextDouble() < _cluster.Options.Faults.SnapshotFailure && !_cluster.IsHealed)
         {
-            Happen(new ReplicaEvent.SnapshotFailed());
+            Step(new ReplicaEvent.SnapshotFailed());
             return;
         }
 
@@ -73,23 +73,23 @@ public sealed partial class SimProcess
         var configuration = Pryv.Consensus.Wire.ConfigurationCodec.Decode(state.Configuration);
         var meta = new SnapshotMeta(state.Applied, configuration, bytes.Length, (long)(Random.NextUnsigned() >> 1));
         _machine.Snapshots.Keep(meta, bytes);
-        _cluster.Say(_machine, $"takes a snapshot at {Describe.Of(meta.Position)}");
-        Happen(new ReplicaEvent.SnapshotTaken(meta));
+        _cluster.Log(_machine, $"takes a snapshot at {Describe.Format(meta.Position)}");
+        Step(new ReplicaEvent.SnapshotTaken(meta));
     });
 
-    private void Load(ReplicaEffect.LoadChunk load) => _machine.Later(SomeTime, () =>
+    private void Load(ReplicaEffect.LoadChunk load) => _machine.Later(RandomDelay, () =>
     {
         if (_machine.Snapshots.Load(load.Snapshot, load.Offset, load.Length) is { } data)
         {
-            Happen(new ReplicaEvent.ChunkLoaded(load.To, load.Snapshot, load.Offset, data));
+            Step(new ReplicaEvent.ChunkLoaded(load.To, load.Snapshot, load.Offset, data));
         }
     });
 
     private void Store(ReplicaEffect.StoreChunk store)
     {
         var data = store.Data.ToArray();
-        _machine.Later(SomeTime, () =>
-            Happen(new ReplicaEvent.ChunkStored(store.Snapshot, _machine.Snapshots.Store(store.Snapshot, store.Offset, data))));
+        _machine.Later(RandomDelay, () =>
+            Step(new ReplicaEvent.ChunkStored(store.Snapshot, _machine.Snapshots.Store(store.Snapshot, store.Offset, data))));
     }
 
     /// <summary>
@@ -118,14 +118,14 @@ public sealed partial class SimProcess
         {
             _machine.Snapshots.DropIncoming();
             done();
-            Happen(new ReplicaEvent.SnapshotRejected(meta));
+            Step(new ReplicaEvent.SnapshotRejected(meta));
             return;
         }
 
         var state = KeyValueState.Decode(bytes);
         SimulationException.Require(state.Applied == meta.Position, $"the snapshot is of {state.Applied}, not of {meta.Position}");
         _machine.Store.Replace(state);
-        _cluster.Say(_machine, $"has the state of {Describe.Of(meta.Position)}");
+        _cluster.Log(_machine, $"has the state of {Describe.Format(meta.Position)}");
         _cluster.Checks.Replaced(_machine);
         _machine.AfterFlush(() => ResetLog(meta, done));
     });
@@ -136,10 +136,10 @@ public sealed partial class SimProcess
         DurabilityCheck.Resetting(_machine, meta.Position);
         _log.Reset(new LogBase(meta.Position, _machine.Store.Current.Configuration), hardState);
         _machine.Durable.Reset(meta.Position, hardState);
-        _machine.Later(SomeTime, () =>
+        _machine.Later(RandomDelay, () =>
         {
             done();
-            Happen(new ReplicaEvent.SnapshotInstalled(meta));
+            Step(new ReplicaEvent.SnapshotInstalled(meta));
         });
     }
 }

@@ -37,39 +37,39 @@ public sealed partial class SimProcess : IDisposable
 
     public void Dispose() => _log.Dispose();
 
-    public void Tick() => Happen(new ReplicaEvent.Ticked());
+    public void Tick() => Step(new ReplicaEvent.Ticked());
 
     public void Receive(Message message)
     {
         if (_cluster.Trace.IsOn)
         {
-            _cluster.Say(_machine, $"gets {Describe.Of(message)}");
+            _cluster.Log(_machine, $"gets {Describe.Format(message)}");
         }
 
-        Happen(new ReplicaEvent.Received(message));
+        Step(new ReplicaEvent.Received(message));
     }
 
     public void Propose(byte[] command, Action<ReplicaEffect.ProposalDone> reply) =>
-        Ask(token => new ReplicaEvent.Proposed(token, command), reply);
+        Submit(token => new ReplicaEvent.Proposed(token, command), reply);
 
-    public void Ask(Func<long, ReplicaEvent> question, Action<ReplicaEffect.ProposalDone> reply)
+    public void Submit(Func<long, ReplicaEvent> request, Action<ReplicaEffect.ProposalDone> reply)
     {
         _proposals[++_tokens] = reply;
-        Happen(question(_tokens));
+        Step(request(_tokens));
     }
 
     public void Read(Action<ReplicaEffect.ReadDone> reply)
     {
         _reads[++_tokens] = reply;
-        Happen(new ReplicaEvent.ReadAsked(_tokens));
+        Step(new ReplicaEvent.ReadAsked(_tokens));
     }
 
     public long Get(int key) => _machine.Store.Current.Get(key);
 
     /// <summary>The host drains the replica's effects sometimes after every event and sometimes after several.</summary>
-    private void Happen(ReplicaEvent happened)
+    private void Step(ReplicaEvent input)
     {
-        Replica.Step(happened);
+        Replica.Step(input);
         _cluster.Checks.Stepped(_machine);
         if (_drainIsDue)
         {
@@ -94,11 +94,11 @@ public sealed partial class SimProcess : IDisposable
         _cluster.Checks.Stepped(_machine);
         foreach (var effect in effects)
         {
-            CarryOut(effect);
+            Execute(effect);
         }
     }
 
-    private void CarryOut(ReplicaEffect effect)
+    private void Execute(ReplicaEffect effect)
     {
         switch (effect)
         {

@@ -10,7 +10,7 @@ internal static class Costs
     public const int Entry = 420;
 
     /// <summary>The status that an upstream sends with each frame.</summary>
-    public const int Standing = 80;
+    public const int UpstreamStatus = 80;
 
     public const int PullRequest = 60;
 

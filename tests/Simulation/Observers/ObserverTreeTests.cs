@@ -26,12 +26,12 @@ public sealed class ObserverTreeTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Nobody_serves_more_than_its_share_and_the_way_to_a_member_is_short()
+    public void No_node_exceeds_its_capacity_and_every_path_to_a_member_is_short()
     {
         var run = Steady(new TreeOptions(3, 1_000, 1, 2));
 
         Assert.All(run.Observers, o => Assert.InRange(run.DepthOf(o) ?? -1, 1, 3));
-        Assert.All(run.Members.Concat(run.Observers), n => Assert.InRange(n.MostChildren, 0, 32));
+        Assert.All(run.Members.Concat(run.Observers), n => Assert.InRange(n.MaxChildren, 0, 32));
     }
 
     [Theory]

@@ -13,7 +13,7 @@ internal sealed class TreeNodeState(TreeNode node)
 
     public string? Upstream { get; set; }
 
-    public long HeardAt { get; set; }
+    public long LastFrameAt { get; set; }
 
     /// <summary>Counts the streams that the node has opened, so that frames from an earlier stream can be ignored.</summary>
     public int Stream { get; set; }
@@ -26,7 +26,7 @@ internal sealed class TreeNodeState(TreeNode node)
 
     public long Bytes { get; private set; }
 
-    public int MostChildren { get; set; }
+    public int MaxChildren { get; set; }
 
     /// <summary>Counts a sent or received message.</summary>
     public void Count(int bytes)

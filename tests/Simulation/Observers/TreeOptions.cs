@@ -6,7 +6,7 @@ internal sealed record TreeOptions(int Members, int Observers, int Zones, ulong 
     public const int Heartbeat = 1_000;
     public const int RaftHeartbeat = 50;
     public const int WritesEach = 20;
-    public const int Silence = 3_000;
+    public const int UpstreamTimeout = 3_000;
 
     /// <summary>One-way latency between two nodes.</summary>
     public const int Latency = 2;

@@ -10,7 +10,7 @@ namespace Simulation.Observers;
 internal sealed class TreeRun
 {
     private readonly TreeOptions _options;
-    private readonly Heart _heart = new();
+    private readonly EventScheduler _scheduler = new();
     private readonly SeededRandom _random;
     private readonly Dictionary<string, TreeNodeState> _nodes = new(StringComparer.Ordinal);
     private readonly List<TreeNode> _known;
@@ -26,7 +26,7 @@ internal sealed class TreeRun
         }
 
         Leader = _known[0].Node;
-        Begin();
+        Start();
     }
 
     public string Leader { get; set; }
@@ -37,25 +37,25 @@ internal sealed class TreeRun
 
     public IEnumerable<TreeNodeState> Observers => _nodes.Values.Where(n => !n.Node.IsMember);
 
-    public long Now => _heart.Now;
+    public long Now => _scheduler.Now;
 
     /// <summary>Whether all running observers have the recently committed entries, through upstreams that are up.</summary>
     public bool IsCaughtUp => Observers.Where(n => n.IsUp).All(n => DepthOf(n) is not null && n.Applied >= _commit - (TreeOptions.WritesEach * 2));
 
     public void RunFor(int milliseconds)
     {
-        for (var end = Now + milliseconds; Now < end && _heart.Beat();)
+        for (var end = Now + milliseconds; Now < end && _scheduler.RunNext();)
         {
         }
     }
 
     /// <summary>Runs until the condition holds, checking it ten times a second, and returns the elapsed time.</summary>
-    public long RunUntil(Func<bool> holds, int atMost)
+    public long RunUntil(Func<bool> condition, int timeoutMs)
     {
         var began = Now;
-        while (!holds())
+        while (!condition())
         {
-            SimulationException.Require(Now - began < atMost, $"after {Now - began} ms it is still not so");
+            SimulationException.Require(Now - began < timeoutMs, $"after {Now - began} ms it is still not so");
             RunFor(100);
         }
 
@@ -89,7 +89,7 @@ internal sealed class TreeRun
         return depth;
     }
 
-    private void Begin()
+    private void Start()
     {
         Every(TreeOptions.RaftHeartbeat, 0, Replicate);
         foreach (var node in _nodes.Values)
@@ -99,7 +99,7 @@ internal sealed class TreeRun
 
         foreach (var node in Observers)
         {
-            Every(250, _random.Next(250), () => Look(node));
+            Every(250, _random.Next(250), () => CheckUpstream(node));
         }
     }
 
@@ -112,7 +112,7 @@ internal sealed class TreeRun
         {
             LeaderState.Count(Costs.RaftMessage + Costs.Entry);
             LeaderState.Count(Costs.RaftMessage);
-            _heart.After(TreeOptions.Latency, () => Apply(member, _commit));
+            _scheduler.After(TreeOptions.Latency, () => Apply(member, _commit));
         }
 
         Feed(LeaderState, isHeartbeat: false);
@@ -138,29 +138,29 @@ internal sealed class TreeRun
         foreach (var child in node.Children.Select(c => _nodes[c]).ToList())
         {
             var (stream, upTo) = (child.Stream, node.Applied);
-            node.Count(Costs.Standing + (isHeartbeat ? 0 : Costs.Entry));
-            _heart.After(TreeOptions.Latency, () => Take(node, child, stream, upTo));
+            node.Count(Costs.UpstreamStatus + (isHeartbeat ? 0 : Costs.Entry));
+            _scheduler.After(TreeOptions.Latency, () => Receive(node, child, stream, upTo));
         }
     }
 
-    private void Take(TreeNodeState from, TreeNodeState child, int stream, long upTo)
+    private void Receive(TreeNodeState from, TreeNodeState child, int stream, long upTo)
     {
         if (child.IsUp && child.Stream == stream && child.Upstream == from.Node.Node)
         {
-            child.HeardAt = Now;
+            child.LastFrameAt = Now;
             Apply(child, upTo);
         }
     }
 
     /// <summary>An observer leaves an unresponsive upstream. An observer without an upstream tries the next candidate.</summary>
-    private void Look(TreeNodeState node)
+    private void CheckUpstream(TreeNodeState node)
     {
         if (!node.IsUp)
         {
             return;
         }
 
-        if (node.Upstream is { } upstream && Now - node.HeardAt > TreeOptions.Silence)
+        if (node.Upstream is { } upstream && Now - node.LastFrameAt > TreeOptions.UpstreamTimeout)
         {
             Leave(node, upstream);
         }
@@ -192,21 +192,21 @@ internal sealed class TreeRun
         }
 
         upstream.Children.Add(node.Node.Node);
-        upstream.MostChildren = Math.Max(upstream.MostChildren, upstream.Children.Count);
-        (node.Upstream, node.HeardAt, node.Stream) = (upstream.Node.Node, Now, node.Stream + 1);
+        upstream.MaxChildren = Math.Max(upstream.MaxChildren, upstream.Children.Count);
+        (node.Upstream, node.LastFrameAt, node.Stream) = (upstream.Node.Node, Now, node.Stream + 1);
         node.Choice.Served(upstream.Node.Node);
-        Take(upstream, node, node.Stream, upstream.Applied);
+        Receive(upstream, node, node.Stream, upstream.Applied);
     }
 
-    private void Every(int pace, int first, Action action)
+    private void Every(int interval, int first, Action action)
     {
         void Again()
         {
             action();
-            _heart.After(pace, Again);
+            _scheduler.After(interval, Again);
         }
 
-        _heart.After(first, Again);
+        _scheduler.After(first, Again);
     }
 
     private TimeSpan Clock => TimeSpan.FromMilliseconds(Now);

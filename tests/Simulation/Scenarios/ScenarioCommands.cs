@@ -14,12 +14,12 @@ internal sealed class ScenarioCommands(ScenarioWorld world)
 
     public IReadOnlyList<string> Run(string line)
     {
-        var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        var options = words.Where(w => w.Contains('=', StringComparison.Ordinal)).ToDictionary(w => w.Split('=')[0], w => w.Split('=')[1]);
-        var numbers = words.Skip(1).Where(w => int.TryParse(w, out _)).Select(w => int.Parse(w, CultureInfo.InvariantCulture)).ToArray();
-        Do(words[0], numbers, options);
-        var said = world.TakeSaid();
-        return said.Count == 0 ? ["ok"] : said;
+        var tokens = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var options = tokens.Where(w => w.Contains('=', StringComparison.Ordinal)).ToDictionary(w => w.Split('=')[0], w => w.Split('=')[1]);
+        var numbers = tokens.Skip(1).Where(w => int.TryParse(w, out _)).Select(w => int.Parse(w, CultureInfo.InvariantCulture)).ToArray();
+        Do(tokens[0], numbers, options);
+        var output = world.TakeOutput();
+        return output.Count == 0 ? ["ok"] : output;
     }
 
     private void Do(string command, int[] members, Dictionary<string, string> options)
@@ -38,12 +38,12 @@ internal sealed class ScenarioCommands(ScenarioWorld world)
             case "stabilize": world.Stabilize(); break;
             case "deliver": world.Deliver(members.ElementAtOrDefault(0), members.ElementAtOrDefault(1), drop: false); break;
             case "drop": world.Deliver(members.ElementAtOrDefault(0), members.ElementAtOrDefault(1), drop: true); break;
-            case "isolate": world.Links.Part(members, [.. world.Nodes.Select(n => n.Number).Except(members)]); break;
+            case "isolate": world.Links.Partition(members, [.. world.Nodes.Select(n => n.Number).Except(members)]); break;
             case "cut": world.Links.CutOneWay(members[0], members[1]); break;
             case "heal": world.Links.Heal(); break;
             case "crash": world[members[0]].Crash(); break;
             case "restart": world[members[0]].Start(); break;
-            case "hold-disk": world[members[0]].HoldsDisk = true; break;
+            case "hold-disk": world[members[0]].IsDiskBlocked = true; break;
             case "flush": world[members[0]].Flush(); break;
             case "status": Status(members, n => n.Status()); break;
             case "log": Status(members, n => n.Entries()); break;
@@ -130,11 +130,11 @@ internal sealed class ScenarioCommands(ScenarioWorld world)
         world[member].Step(new ReplicaEvent.ChangeAsked(++_tokens, [.. changes]));
     }
 
-    private void Status(int[] members, Func<ScenarioNode, string> tell)
+    private void Status(int[] members, Func<ScenarioNode, string> format)
     {
         foreach (var node in world.Nodes.Where(n => members.Length == 0 || members.Contains(n.Number)))
         {
-            world.Say(tell(node));
+            world.Print(format(node));
         }
     }
 

@@ -14,7 +14,7 @@ internal sealed class ScenarioNode
 
     private readonly ScenarioWorld _world;
     private readonly SimDisk _disk = new(1);
-    private readonly Queue<ReplicaEffect.Persist> _held = new();
+    private readonly Queue<ReplicaEffect.Persist> _pendingWrites = new();
     private readonly SnapshotFolder _snapshots = new();
     private DurableLog? _log;
     private KeyValueState _state;
@@ -40,7 +40,7 @@ internal sealed class ScenarioNode
 
     public Replica? Replica { get; private set; }
 
-    public bool HoldsDisk { get; set; }
+    public bool IsDiskBlocked { get; set; }
 
     public void Start()
     {
@@ -56,20 +56,20 @@ internal sealed class ScenarioNode
     {
         _log!.Dispose();
         (_log, Replica) = (null, null);
-        _held.Clear();
+        _pendingWrites.Clear();
         _disk.Crash();
     }
 
-    public void Step(ReplicaEvent happened)
+    public void Step(ReplicaEvent input)
     {
-        Replica!.Step(happened);
+        Replica!.Step(input);
         Drain();
     }
 
     public void Flush()
     {
-        HoldsDisk = false;
-        while (_held.TryDequeue(out var write))
+        IsDiskBlocked = false;
+        while (_pendingWrites.TryDequeue(out var write))
         {
             Persist(write);
         }
@@ -84,7 +84,7 @@ internal sealed class ScenarioNode
 
         var core = Replica.Core;
         var leader = core.Leader.IsNone ? "none" : core.Leader.ToString();
-        return $"{Number} {core.Role} term {core.Term} leader {leader} last {Describe.Of(core.LastPosition)} commit {core.Commit} applied {Replica.Applied} {Describe.Of(core.Configuration)}";
+        return $"{Number} {core.Role} term {core.Term} leader {leader} last {Describe.Format(core.LastPosition)} commit {core.Commit} applied {Replica.Applied} {Describe.Format(core.Configuration)}";
     }
 
     public string Entries()
@@ -100,7 +100,7 @@ internal sealed class ScenarioNode
             entries.Add($"{index}/{core.TermAt(index)}");
         }
 
-        return $"{Number} after {Describe.Of(core.Start)} [{string.Join(" ", entries)}]";
+        return $"{Number} after {Describe.Format(core.Start)} [{string.Join(" ", entries)}]";
     }
 
     private void Drain()
@@ -111,19 +111,19 @@ internal sealed class ScenarioNode
             effects = Replica!.Drain();
             foreach (var effect in effects)
             {
-                CarryOut(effect);
+                Execute(effect);
             }
         }
         while (effects.Count > 0 && Replica is not null);
-        _world.Notice(this);
+        _world.PrintRoleChange(this);
     }
 
-    private void CarryOut(ReplicaEffect effect)
+    private void Execute(ReplicaEffect effect)
     {
         switch (effect)
         {
             case ReplicaEffect.Send e: _world.Post(e.Message); break;
-            case ReplicaEffect.Persist e when HoldsDisk: _held.Enqueue(e); break;
+            case ReplicaEffect.Persist e when IsDiskBlocked: _pendingWrites.Enqueue(e); break;
             case ReplicaEffect.Persist e: Persist(e); break;
             case ReplicaEffect.Compact e: Compact(e.Index); break;
             case ReplicaEffect.Apply e: Apply(e); break;
@@ -133,7 +133,7 @@ internal sealed class ScenarioNode
             case ReplicaEffect.StoreChunk e: Store(e); break;
             case ReplicaEffect.InstallSnapshot e: Install(e.Snapshot); break;
             case ReplicaEffect.ProposalDone e: Answer(e); break;
-            case ReplicaEffect.ReadDone e: _world.Say($"{Number} read {e.Token}: {(e.Index is null ? "failed" : $"as of {e.Index}")}"); break;
+            case ReplicaEffect.ReadDone e: _world.Print($"{Number} read {e.Token}: {(e.Index is null ? "failed" : $"as of {e.Index}")}"); break;
             default: throw new SimulationException($"no hand for {effect.GetType().Name}");
         }
     }
@@ -149,13 +149,13 @@ internal sealed class ScenarioNode
     private void Compact(LogIndex index)
     {
         _log!.CompactTo(index);
-        _world.Say($"{Number} compacts to {index}");
+        _world.Print($"{Number} compacts to {index}");
     }
 
     private void Apply(ReplicaEffect.Apply apply)
     {
         var results = apply.Entries.Select(entry => _state.Apply(entry)).ToList();
-        _world.Say($"{Number} applies {string.Join(" ", apply.Entries.Select(Describe.Of))}");
+        _world.Print($"{Number} applies {string.Join(" ", apply.Entries.Select(Describe.Format))}");
         foreach (var answer in apply.Answers(results))
         {
             Answer(answer);
@@ -165,14 +165,14 @@ internal sealed class ScenarioNode
     }
 
     private void Answer(ReplicaEffect.ProposalDone done) =>
-        _world.Say($"{Number} proposal {done.Token}: {done.Status} {done.Index} {done.Reason}".TrimEnd());
+        _world.Print($"{Number} proposal {done.Token}: {done.Status} {done.Index} {done.Reason}".TrimEnd());
 
     private void TakeSnapshot()
     {
         var bytes = _state.Encode();
         var meta = new SnapshotMeta(_state.Applied, ConfigurationCodec.Decode(_state.Configuration), bytes.Length, Number);
         _snapshots.Keep(meta, bytes);
-        _world.Say($"{Number} takes a snapshot at {Describe.Of(meta.Position)}");
+        _world.Print($"{Number} takes a snapshot at {Describe.Format(meta.Position)}");
         Replica!.Step(new ReplicaEvent.SnapshotTaken(meta));
     }
 
@@ -186,7 +186,7 @@ internal sealed class ScenarioNode
     {
         _state = KeyValueState.Decode(_snapshots.Incoming());
         _log!.Reset(new LogBase(meta.Position, _state.Configuration), _log.HardState with { Commit = meta.Position.Index });
-        _world.Say($"{Number} installs {Describe.Of(meta.Position)}");
+        _world.Print($"{Number} installs {Describe.Format(meta.Position)}");
         Replica!.Step(new ReplicaEvent.SnapshotInstalled(meta));
     }
 }

@@ -9,7 +9,7 @@ public sealed class ScenarioTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_scenario_goes_as_it_is_written(string name)
+    public void A_scenario_produces_its_expected_output(string name)
     {
         var commands = new ScenarioCommands(new ScenarioWorld());
         ScenarioFile.Verify(Path.Combine(Folder(), name), lines => lines.SelectMany(commands.Run));

@@ -11,8 +11,8 @@ internal sealed class ScenarioWorld
     private const int MaxMessages = 2000;
 
     private readonly SortedDictionary<int, ScenarioNode> _nodes = [];
-    private readonly List<Message> _mail = [];
-    private readonly List<string> _said = [];
+    private readonly List<Message> _inFlight = [];
+    private readonly List<string> _output = [];
     private readonly Dictionary<int, string> _roles = [];
     private readonly Links _links = new();
 
@@ -36,20 +36,20 @@ internal sealed class ScenarioWorld
     public void Add(int number, ReadOnlyMemory<byte> configuration, IReadOnlyList<long> terms, long term) =>
         _nodes[number] = new ScenarioNode(number, this, configuration, terms, term);
 
-    public void Say(string what) => _said.Add(what);
+    public void Print(string what) => _output.Add(what);
 
     /// <summary>Returns and clears the output since the last call.</summary>
-    public IReadOnlyList<string> TakeSaid()
+    public IReadOnlyList<string> TakeOutput()
     {
-        var said = _said.ToList();
-        _said.Clear();
-        return said;
+        var output = _output.ToList();
+        _output.Clear();
+        return output;
     }
 
-    public void Post(Message message) => _mail.Add(MessageCodec.Decode(MessageCodec.Encode(message)));
+    public void Post(Message message) => _inFlight.Add(MessageCodec.Decode(MessageCodec.Encode(message)));
 
     /// <summary>Prints a member's role and term if they have changed.</summary>
-    public void Notice(ScenarioNode node)
+    public void PrintRoleChange(ScenarioNode node)
     {
         if (node.Replica is not { } replica)
         {
@@ -60,14 +60,14 @@ internal sealed class ScenarioWorld
         if (_roles.GetValueOrDefault(node.Number) != role)
         {
             _roles[node.Number] = role;
-            Say(role);
+            Print(role);
         }
     }
 
     /// <summary>Delivers messages until none are in flight.</summary>
     public void Stabilize()
     {
-        for (var i = 0; _mail.Count > 0; i++)
+        for (var i = 0; _inFlight.Count > 0; i++)
         {
             SimulationException.Require(i < MaxMessages, "the members do not come to rest");
             Deliver(0);
@@ -77,17 +77,17 @@ internal sealed class ScenarioWorld
     /// <summary>Delivers or drops the messages in flight from one member to another. 0 matches any member.</summary>
     public void Deliver(int from, int to, bool drop)
     {
-        var count = _mail.Count;
+        var count = _inFlight.Count;
         for (var i = 0; count > 0; count--)
         {
-            if (!Is(_mail[i].From, from) || !Is(_mail[i].To, to))
+            if (!Is(_inFlight[i].From, from) || !Is(_inFlight[i].To, to))
             {
                 i++;
             }
             else if (drop)
             {
-                Say($"lost: {Describe.Of(_mail[i])}");
-                _mail.RemoveAt(i);
+                Print($"lost: {Describe.Format(_inFlight[i])}");
+                _inFlight.RemoveAt(i);
             }
             else
             {
@@ -100,16 +100,16 @@ internal sealed class ScenarioWorld
 
     private void Deliver(int position)
     {
-        var message = _mail[position];
-        _mail.RemoveAt(position);
+        var message = _inFlight[position];
+        _inFlight.RemoveAt(position);
         var reaches = _links.Reaches((int)message.From.Value, (int)message.To.Value);
         if (!reaches || !_nodes.TryGetValue((int)message.To.Value, out var node) || node.Replica is null)
         {
-            Say($"lost: {Describe.Of(message)}");
+            Print($"lost: {Describe.Format(message)}");
             return;
         }
 
-        Say(Describe.Of(message));
+        Print(Describe.Format(message));
         node.Step(new ReplicaEvent.Received(message));
     }
 }

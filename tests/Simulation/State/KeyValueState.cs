@@ -91,12 +91,12 @@ public sealed class KeyValueState
             Applied = new LogPosition(new LogIndex(reader.ReadInt64()), new Term(reader.ReadInt64())),
             Configuration = reader.ReadBytes(reader.ReadInt32()),
         };
-        for (var left = reader.ReadInt32(); left > 0; left--)
+        for (var remaining = reader.ReadInt32(); remaining > 0; remaining--)
         {
             state.Put(reader.ReadInt32(), reader.ReadInt64());
         }
 
-        for (var left = reader.ReadInt32(); left > 0; left--)
+        for (var remaining = reader.ReadInt32(); remaining > 0; remaining--)
         {
             state.Remember(reader.ReadInt64(), (reader.ReadInt64(), reader.ReadInt64()));
         }

@@ -1,19 +1,19 @@
 namespace Pryvd.Agent.Artifacts;
 
 /// <summary>An artifact could not be fetched, stored or unpacked. The message gives the cause and the remedy.</summary>
-/// <param name="isFinal">True if a retry with the same content cannot succeed.</param>
-public sealed class ArtifactException(string message, bool isFinal = false, Exception? inner = null) : Exception(message, inner)
+/// <param name="isPermanent">True if a retry with the same content cannot succeed.</param>
+public sealed class ArtifactException(string message, bool isPermanent = false, Exception? inner = null) : Exception(message, inner)
 {
     private const int NoSpace = 28;
     private const int QuotaExceeded = 122;
 
-    public bool IsFinal { get; } = isFinal;
+    public bool IsPermanent { get; } = isPermanent;
 
     /// <summary>Whether the disk has too little free space.</summary>
     public bool IsDiskFull { get; init; }
 
     /// <summary>Wraps a write failure in a message for the operator.</summary>
-    public static ArtifactException Of(IOException failure, string what, string path) => IsFull(failure)
+    public static ArtifactException FromWriteFailure(IOException failure, string what, string path) => IsFull(failure)
         ? new ArtifactException($"{what}: the disk of {path} is full. Free some space there, or lower artifact_space_mb; pryvd will retry.", false, failure) { IsDiskFull = true }
         : new ArtifactException($"{what}: {failure.Message}", false, failure);
 

@@ -17,57 +17,57 @@ public sealed record ArtifactPeer(string Name, Func<Peer.PeerClient> Client);
 public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyList<ArtifactPeer>> peers) : IDisposable
 {
     /// <summary>Maximum number of peers tried in one attempt.</summary>
-    public const int MostPeers = 64;
+    public const int MaxPeers = 64;
 
-    private const int AtOnce = 2;
+    private const int MaxConcurrentFetches = 2;
 
     /// <summary>A transfer is abandoned if the peer sends nothing for this long.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly SemaphoreSlim _slots = new(AtOnce);
-    private readonly ConcurrentDictionary<string, Task> _underWay = new(StringComparer.Ordinal);
+    private readonly SemaphoreSlim _slots = new(MaxConcurrentFetches);
+    private readonly ConcurrentDictionary<string, Task> _inFlight = new(StringComparer.Ordinal);
 
     public ArtifactStore Store => store;
 
     /// <summary>Fetches the artifact unless it is already stored on this node.</summary>
-    /// <param name="begun">Called if the artifact has to be fetched.</param>
+    /// <param name="onFetchStarted">Called if the artifact has to be fetched.</param>
     /// <param name="cancel">On cancellation, the bytes received so far are kept for the next attempt.</param>
     /// <returns>The path of the stored artifact.</returns>
     /// <exception cref="ArtifactException">No peer delivered the artifact, or there is no space.</exception>
-    public async Task<string> FetchAsync(ArtifactRef artifact, Action begun, CancellationToken cancel)
+    public async Task<string> FetchAsync(ArtifactRef artifact, Action onFetchStarted, CancellationToken cancel)
     {
-        if (store.Find(artifact.Sha256) is { } here)
+        if (store.Find(artifact.Sha256) is { } localPath)
         {
             store.Touch(artifact.Sha256);
-            return here;
+            return localPath;
         }
 
-        begun();
-        var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        while (_underWay.GetOrAdd(artifact.Sha256, turn.Task) is var other && other != turn.Task)
+        onFetchStarted();
+        var completion = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        while (_inFlight.GetOrAdd(artifact.Sha256, completion.Task) is var other && other != completion.Task)
         {
             await other.WaitAsync(cancel);
         }
 
         try
         {
-            return store.Find(artifact.Sha256) ?? await InSlotAsync(artifact, cancel);
+            return store.Find(artifact.Sha256) ?? await FetchThrottledAsync(artifact, cancel);
         }
         finally
         {
-            _underWay.TryRemove(artifact.Sha256, out _);
-            turn.SetResult();
+            _inFlight.TryRemove(artifact.Sha256, out _);
+            completion.SetResult();
         }
     }
 
     public void Dispose() => _slots.Dispose();
 
-    private async Task<string> InSlotAsync(ArtifactRef artifact, CancellationToken cancel)
+    private async Task<string> FetchThrottledAsync(ArtifactRef artifact, CancellationToken cancel)
     {
         await _slots.WaitAsync(cancel);
         try
         {
-            return await FromPeersAsync(artifact, cancel);
+            return await FetchFromPeersAsync(artifact, cancel);
         }
         finally
         {
@@ -75,48 +75,48 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
         }
     }
 
-    private async Task<string> FromPeersAsync(ArtifactRef artifact, CancellationToken cancel)
+    private async Task<string> FetchFromPeersAsync(ArtifactRef artifact, CancellationToken cancel)
     {
-        using var intake = store.Begin(artifact.Sha256, artifact.Size);
+        using var writer = store.OpenWriter(artifact.Sha256, artifact.Size);
         var failures = new List<string>();
-        var asked = peers(artifact.Sha256).Take(MostPeers).ToList();
-        foreach (var peer in asked)
+        var candidates = peers(artifact.Sha256).Take(MaxPeers).ToList();
+        foreach (var peer in candidates)
         {
-            if (await TryAsync(peer, artifact, intake, failures, cancel))
+            if (await TryFetchAsync(peer, artifact, writer, failures, cancel))
             {
                 return store.Find(artifact.Sha256)!;
             }
         }
 
         throw new ArtifactException(
-            $"The artifact {artifact.Name} ({artifact.Sha256[..12]}) could not be fetched: {(failures.Count > 0 ? string.Join("; ", failures.Take(3)) : $"none of {asked.Count} peers has it")}. "
+            $"The artifact {artifact.Name} ({artifact.Sha256[..12]}) could not be fetched: {(failures.Count > 0 ? string.Join("; ", failures.Take(3)) : $"none of {candidates.Count} peers has it")}. "
             + "If no node has it any more, apply the component again from the machine that has its file.");
     }
 
-    private static async Task<bool> TryAsync(ArtifactPeer peer, ArtifactRef artifact, ArtifactIntake intake, List<string> failures, CancellationToken cancel)
+    private static async Task<bool> TryFetchAsync(ArtifactPeer peer, ArtifactRef artifact, ArtifactWriter writer, List<string> failures, CancellationToken cancel)
     {
         try
         {
-            await ReceiveAsync(peer, artifact, intake, cancel);
-            if (!intake.IsComplete)
+            await ReceiveAsync(peer, artifact, writer, cancel);
+            if (!writer.IsComplete)
             {
-                failures.Add($"{peer.Name} stopped sending after {intake.Offset} of {artifact.Size} bytes");
+                failures.Add($"{peer.Name} stopped sending after {writer.Offset} of {artifact.Size} bytes");
                 return false;
             }
 
-            await intake.FinishAsync(cancel);
+            await writer.FinishAsync(cancel);
             return true;
         }
-        catch (RpcException none) when (none.StatusCode == StatusCode.NotFound)
+        catch (RpcException notFound) when (notFound.StatusCode == StatusCode.NotFound)
         {
             return false;
         }
         catch (Exception failure) when (failure is RpcException or IOException or InvalidOperationException || (failure is OperationCanceledException && !cancel.IsCancellationRequested))
         {
-            failures.Add($"{peer.Name}: {(failure is RpcException rpc ? LostCall.Reason(rpc) : failure.Message)}");
+            failures.Add($"{peer.Name}: {(failure is RpcException rpc ? ConnectionFailure.Reason(rpc) : failure.Message)}");
             return false;
         }
-        catch (ArtifactException failure) when (intake.Offset == 0)
+        catch (ArtifactException failure) when (writer.Offset == 0)
         {
             // The content did not match its hash. Another peer may have the right one.
             failures.Add($"{peer.Name}: {failure.Message}");
@@ -124,16 +124,16 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
         }
     }
 
-    private static async Task ReceiveAsync(ArtifactPeer peer, ArtifactRef artifact, ArtifactIntake intake, CancellationToken cancel)
+    private static async Task ReceiveAsync(ArtifactPeer peer, ArtifactRef artifact, ArtifactWriter writer, CancellationToken cancel)
     {
-        using var silent = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        silent.CancelAfter(Patience);
+        using var idleTimeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        idleTimeout.CancelAfter(IdleTimeout);
         using var call = peer.Client().FetchArtifact(
-            new FetchArtifactRequest { Sha256 = artifact.Sha256, Offset = intake.Offset }, cancellationToken: silent.Token);
-        while (await call.ResponseStream.MoveNext(silent.Token))
+            new FetchArtifactRequest { Sha256 = artifact.Sha256, Offset = writer.Offset }, cancellationToken: idleTimeout.Token);
+        while (await call.ResponseStream.MoveNext(idleTimeout.Token))
         {
-            silent.CancelAfter(Patience);
-            intake.Write(call.ResponseStream.Current.Data.Span);
+            idleTimeout.CancelAfter(IdleTimeout);
+            writer.Write(call.ResponseStream.Current.Data.Span);
         }
     }
 }

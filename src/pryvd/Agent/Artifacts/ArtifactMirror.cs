@@ -10,8 +10,8 @@ namespace Pryvd.Agent.Artifacts;
 /// </summary>
 internal static class ArtifactMirror
 {
-    private static readonly TimeSpan Pace = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan PaceAfterFailure = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan CleanupInterval = TimeSpan.FromSeconds(30);
 
     public static async Task RunAsync(ClusterSession session, ArtifactStore store, ArtifactFetcher fetcher, CancellationToken cancel)
@@ -19,14 +19,14 @@ internal static class ArtifactMirror
         var cleanup = Deadline.In(CleanupInterval);
         while (true)
         {
-            if (cleanup.IsOver)
+            if (cleanup.IsExpired)
             {
                 cleanup = Deadline.In(CleanupInterval);
                 DeleteUnused(session, store);
             }
 
             var all = session is MemberSession && await CopyAsync(session, store, fetcher, cancel);
-            await Task.Delay(all ? Pace : PaceAfterFailure, cancel);
+            await Task.Delay(all ? Interval : RetryInterval, cancel);
         }
     }
 
@@ -38,7 +38,7 @@ internal static class ArtifactMirror
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            session.Parts.Logger.LogWarning("Unused artifacts could not be deleted: {Reason}", failure.Message);
+            session.Context.Logger.LogWarning("Unused artifacts could not be deleted: {Reason}", failure.Message);
         }
     }
 
@@ -56,7 +56,7 @@ internal static class ArtifactMirror
             catch (ArtifactException failure)
             {
                 failures++;
-                session.Parts.Logger.LogInformation("{Artifact} could not be copied to this node yet: {Reason}", artifact.Name, failure.Message);
+                session.Context.Logger.LogInformation("{Artifact} could not be copied to this node yet: {Reason}", artifact.Name, failure.Message);
             }
         }
 

@@ -11,7 +11,7 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
 {
     public override Task<FindArtifactReply> FindArtifact(FindArtifactRequest request, ServerCallContext context)
     {
-        var path = ArtifactStore.IsHash(request.Sha256) ? store.Find(request.Sha256) : throw NoHash();
+        var path = ArtifactStore.IsHash(request.Sha256) ? store.Find(request.Sha256) : throw InvalidHash();
         if (path is not null)
         {
             // The client will not send it, so it must stay until the component names it.
@@ -32,7 +32,7 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
         var first = requestStream.Current;
         if (!ArtifactStore.IsHash(first.Sha256))
         {
-            throw NoHash();
+            throw InvalidHash();
         }
 
         if (store.Find(first.Sha256) is not null)
@@ -42,19 +42,19 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
 
         try
         {
-            using var intake = store.Begin(first.Sha256, first.Size);
-            intake.Restart();
+            using var writer = store.OpenWriter(first.Sha256, first.Size);
+            writer.Restart();
             do
             {
-                intake.Write(requestStream.Current.Data.Span);
+                writer.Write(requestStream.Current.Data.Span);
             }
             while (await requestStream.MoveNext(cancel));
-            await intake.FinishAsync(cancel);
+            await writer.FinishAsync(cancel);
             return new PutArtifactReply();
         }
         catch (ArtifactException failure)
         {
-            throw new RpcException(new Status(failure.IsFinal ? StatusCode.InvalidArgument : StatusCode.ResourceExhausted, failure.Message));
+            throw new RpcException(new Status(failure.IsPermanent ? StatusCode.InvalidArgument : StatusCode.ResourceExhausted, failure.Message));
         }
     }
 
@@ -62,7 +62,7 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
     {
         try
         {
-            return await images.TakeAsync(request.Name, request.Pull, context.CancellationToken);
+            return await images.ExportAsync(request.Name, request.Pull, context.CancellationToken);
         }
         catch (Exception failure) when (failure is ArtifactException or GuardException or IOException)
         {
@@ -71,5 +71,5 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
         }
     }
 
-    private static RpcException NoHash() => Errors.Invalid("An artifact is named by the 64 lower-case hexadecimal digits of its SHA-256.");
+    private static RpcException InvalidHash() => Errors.Invalid("An artifact is named by the 64 lower-case hexadecimal digits of its SHA-256.");
 }

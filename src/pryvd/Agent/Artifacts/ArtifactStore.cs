@@ -14,15 +14,15 @@ namespace Pryvd.Agent.Artifacts;
 /// <param name="folder">Created if it is missing.</param>
 /// <param name="limitBytes">Limit for the total size. Unneeded artifacts are evicted, least recently used first.</param>
 /// <param name="isNeeded">Whether a component or an assignment references the hash.</param>
-/// <param name="isFormer">Whether a previous version of a component references the hash. Such artifacts are evicted last, because
+/// <param name="isInPreviousVersion">Whether a previous version of a component references the hash. Such artifacts are evicted last, because
 /// a rollback may need them.</param>
-public sealed class ArtifactStore(string folder, long limitBytes, Func<string, bool> isNeeded, Func<string, bool>? isFormer = null)
+public sealed class ArtifactStore(string folder, long limitBytes, Func<string, bool> isNeeded, Func<string, bool>? isInPreviousVersion = null)
 {
-    private const string Part = ".part";
+    private const string PartSuffix = ".part";
     private const int HashDigits = 64;
 
     /// <summary>New artifacts are not evicted for this long, because a component is about to reference them.</summary>
-    private static readonly TimeSpan Young = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MinRetention = TimeSpan.FromHours(1);
 
     /// <summary>An artifact that no version of any component names is deleted this long after its last use.</summary>
     private static readonly TimeSpan MaxUnusedAge = TimeSpan.FromDays(7);
@@ -35,9 +35,9 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
     private long _reserved;
 
     /// <summary>Creates the store of a node. It retains the artifacts that the node's cluster references.</summary>
-    public static ArtifactStore Of(NodeHost host) => new(
-        new AgentPaths(host.Folder.Path).Artifacts, (long)host.Options.ArtifactSpaceMb << 20, sha256 => host.Session is { } session && AgentParts.IsNeeded(session, sha256),
-        sha256 => host.Session is { } session && AgentParts.IsFormer(session, sha256));
+    public static ArtifactStore Create(NodeHost host) => new(
+        new AgentPaths(host.Folder.Path).Artifacts, (long)host.Options.ArtifactSpaceMb << 20, sha256 => host.Session is { } session && AgentContext.IsNeeded(session, sha256),
+        sha256 => host.Session is { } session && AgentContext.IsInPreviousVersion(session, sha256));
 
     public static bool IsHash(string text) => text.Length == HashDigits && Names.IsHex(text, HashDigits, HashDigits) && text.All(c => !char.IsUpper(c));
 
@@ -61,11 +61,11 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
     /// <summary>Starts or resumes writing an artifact.</summary>
     /// <param name="size">Total size in bytes.</param>
     /// <exception cref="ArtifactException">There is no space, or the artifact is already being written.</exception>
-    public ArtifactIntake Begin(string sha256, long size)
+    public ArtifactWriter OpenWriter(string sha256, long size)
     {
         if (!IsHash(sha256) || size < 0)
         {
-            throw new ArtifactException("An artifact needs a SHA-256 of 64 lower-case hexadecimal digits and a size.", isFinal: true);
+            throw new ArtifactException("An artifact needs a SHA-256 of 64 lower-case hexadecimal digits and a size.", isPermanent: true);
         }
 
         lock (_gate)
@@ -78,9 +78,9 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
 
             try
             {
-                MakeRoom(size);
+                EvictToFit(size);
                 _reserved += size;
-                return new ArtifactIntake(PathOf(sha256) + Part, PathOf(sha256), sha256, size, () => End(sha256, size));
+                return new ArtifactWriter(PathOf(sha256) + PartSuffix, PathOf(sha256), sha256, size, () => Release(sha256, size));
             }
             catch
             {
@@ -93,10 +93,10 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
     /// <summary>Stores content whose hash and size are not known in advance.</summary>
     /// <param name="write">Writes the content to the given path. If it fails, nothing is stored.</param>
     /// <exception cref="ArtifactException">There is no space.</exception>
-    public async Task<(string Sha256, long Size)> TakeAsync(Func<string, Task> write)
+    public async Task<(string Sha256, long Size)> ImportAsync(Func<string, Task> write)
     {
         DurableFile.CreateFolder(folder);
-        var part = Path.Combine(folder, $"{Guid.NewGuid():N}{Part}");
+        var part = Path.Combine(folder, $"{Guid.NewGuid():N}{PartSuffix}");
         try
         {
             await WithSpaceAsync(() => write(part));
@@ -105,7 +105,7 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
             DurableFile.Flush(file.SafeFileHandle, part);
             lock (_gate)
             {
-                MakeRoom(0);
+                EvictToFit(0);
                 DurableFile.Rename(part, PathOf(sha256));
             }
 
@@ -173,7 +173,7 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
 
     private string PathOf(string sha256) => Path.Combine(folder, sha256);
 
-    private void End(string sha256, long size)
+    private void Release(string sha256, long size)
     {
         lock (_gate)
         {
@@ -197,7 +197,7 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
     {
         foreach (var file in Deletable())
         {
-            var mustGo = IsFormer(file) ? new DriveInfo(folder).AvailableFreeSpace < size + RoomWatch.Kept : IsGettingFull(folder, size);
+            var mustGo = IsFormer(file) ? new DriveInfo(folder).AvailableFreeSpace < size + FreeSpaceGuard.MinFreeBytes : IsGettingFull(folder, size);
             if (!mustGo)
             {
                 return;
@@ -209,18 +209,18 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
 
     /// <summary>In the order in which they are deleted.</summary>
     private List<FileInfo> Deletable() => !Directory.Exists(folder) ? []
-        : [.. new DirectoryInfo(folder).GetFiles().Where(MayGo).Where(file => SinceUse(file) > Young).OrderBy(IsFormer).ThenByDescending(SinceUse)];
+        : [.. new DirectoryInfo(folder).GetFiles().Where(IsEvictable).Where(file => SinceUse(file) > MinRetention).OrderBy(IsFormer).ThenByDescending(SinceUse)];
 
-    private bool IsFormer(FileInfo file) => isFormer?.Invoke(file.Name) == true;
+    private bool IsFormer(FileInfo file) => isInPreviousVersion?.Invoke(file.Name) == true;
 
     private static TimeSpan SinceUse(FileInfo file) => (DateTime.UtcNow - file.LastAccessTimeUtc).Duration();
 
-    private void MakeRoom(long size)
+    private void EvictToFit(long size)
     {
         FreeDisk(size);
         var files = new DirectoryInfo(folder).GetFiles();
         var used = files.Sum(f => f.Length) + _reserved;
-        foreach (var file in files.Where(MayGo).OrderBy(f => isFormer?.Invoke(f.Name) == true).ThenBy(f => f.LastAccessTimeUtc))
+        foreach (var file in files.Where(IsEvictable).OrderBy(f => isInPreviousVersion?.Invoke(f.Name) == true).ThenBy(f => f.LastAccessTimeUtc))
         {
             if (used + size <= limitBytes)
             {
@@ -239,9 +239,9 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
         }
     }
 
-    private bool MayGo(FileInfo file)
+    private bool IsEvictable(FileInfo file)
     {
-        var hash = file.Name.EndsWith(Part, StringComparison.Ordinal) ? file.Name[..^Part.Length] : file.Name;
-        return !_busy.Contains(hash) && (hash != file.Name || !isNeeded(hash)) && (DateTime.UtcNow - file.LastWriteTimeUtc).Duration() > Young;
+        var hash = file.Name.EndsWith(PartSuffix, StringComparison.Ordinal) ? file.Name[..^PartSuffix.Length] : file.Name;
+        return !_busy.Contains(hash) && (hash != file.Name || !isNeeded(hash)) && (DateTime.UtcNow - file.LastWriteTimeUtc).Duration() > MinRetention;
     }
 }

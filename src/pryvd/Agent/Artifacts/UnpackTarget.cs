@@ -16,9 +16,9 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     /// <summary>Only the owner may write. Set-user-id and sticky bits are dropped.</summary>
     private const UnixFileMode FileModes = FolderMode & ~UnixFileMode.UserWrite;
 
-    private readonly Dictionary<string, Kind> _made = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Kind> _created = new(StringComparer.Ordinal);
     private readonly List<(string Path, string Target)> _links = [];
-    private readonly SpareRoom _room = new(folder);
+    private readonly ArtifactSpaceCheck _freeSpace = new(folder);
     private readonly byte[] _buffer = new byte[128 << 10];
     private readonly long _maxBytes = limits.BytesFor(packedBytes);
     private long _bytes;
@@ -36,14 +36,14 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         Count(name);
         if (Relative(name) is { Length: > 0 } path)
         {
-            MakeFolders(path, name);
+            CreateFolders(path, name);
         }
     }
 
     public void File(string name, Stream content, UnixFileMode mode)
     {
         Count(name);
-        var path = New(name, Kind.File);
+        var path = AddEntry(name, Kind.File);
         Copy(content, path, mode, name);
     }
 
@@ -52,12 +52,12 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     {
         Count(name);
         var source = Relative(target);
-        if (_made.GetValueOrDefault(source, Kind.Folder) != Kind.File || source == Relative(name))
+        if (_created.GetValueOrDefault(source, Kind.Folder) != Kind.File || source == Relative(name))
         {
-            throw Refused(name, $"it is a hard link to '{Shown(target)}', which is not an earlier file in the archive");
+            throw Rejected(name, $"it is a hard link to '{Sanitize(target)}', which is not an earlier file in the archive");
         }
 
-        var path = New(name, Kind.File);
+        var path = AddEntry(name, Kind.File);
         using var content = System.IO.File.OpenRead(Path.Combine(folder, source));
         Copy(content, path, mode, name);
     }
@@ -65,7 +65,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     public void Link(string name, string target)
     {
         Count(name);
-        var path = New(name, Kind.Link);
+        var path = AddEntry(name, Kind.Link);
         RequireInside(name, path, target);
         _links.Add((path, target));
     }
@@ -79,14 +79,14 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         }
     }
 
-    public static ArtifactException Refused(string name, string why) =>
-        new($"The archive was rejected at entry '{Shown(name)}': {why}. Fix the archive and try again.", isFinal: true);
+    public static ArtifactException Rejected(string name, string reason) =>
+        new($"The archive was rejected at entry '{Sanitize(name)}': {reason}. Fix the archive and try again.", isPermanent: true);
 
     private void Count(string name)
     {
         if (++_entries > limits.Entries)
         {
-            throw Refused(name, $"it has more than {limits.Entries} entries");
+            throw Rejected(name, $"it has more than {limits.Entries} entries");
         }
     }
 
@@ -97,30 +97,30 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     {
         if (name.StartsWith('/') || name.Contains('\\', StringComparison.Ordinal) || name.Any(char.IsControl))
         {
-            throw Refused(name, "its name is absolute, or contains a backslash or a control character");
+            throw Rejected(name, "its name is absolute, or contains a backslash or a control character");
         }
 
-        var parts = name.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(p => p != ".").ToList();
-        if (parts.Contains(".."))
+        var segments = name.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(p => p != ".").ToList();
+        if (segments.Contains(".."))
         {
-            throw Refused(name, "its name leads out of the folder");
+            throw Rejected(name, "its name leads out of the folder");
         }
 
-        return parts.Count > MaxDepth || name.Length > MaxPath || parts.Any(p => System.Text.Encoding.UTF8.GetByteCount(p) > MaxName)
-            ? throw Refused(name, $"its name is longer than {MaxPath} characters, deeper than {MaxDepth} folders, or has a part of more than {MaxName} bytes")
-            : string.Join('/', parts);
+        return segments.Count > MaxDepth || name.Length > MaxPath || segments.Any(p => System.Text.Encoding.UTF8.GetByteCount(p) > MaxName)
+            ? throw Rejected(name, $"its name is longer than {MaxPath} characters, deeper than {MaxDepth} folders, or has a part of more than {MaxName} bytes")
+            : string.Join('/', segments);
     }
 
-    private string New(string name, Kind kind)
+    private string AddEntry(string name, Kind kind)
     {
         var path = Relative(name);
-        var isThere = _made.TryGetValue(path, out var former);
-        if (path.Length == 0 || (isThere && (kind, former) != (Kind.File, Kind.File)))
+        var exists = _created.TryGetValue(path, out var existingKind);
+        if (path.Length == 0 || (exists && (kind, existingKind) != (Kind.File, Kind.File)))
         {
-            throw Refused(name, path.Length == 0 ? "it has no name" : "another entry has this name");
+            throw Rejected(name, path.Length == 0 ? "it has no name" : "another entry has this name");
         }
 
-        if (isThere)
+        if (exists)
         {
             // A tar archive can contain the same file more than once. The last entry wins.
             System.IO.File.Delete(Path.Combine(folder, path));
@@ -128,21 +128,21 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
 
         if (path.LastIndexOf('/') is var slash and > 0)
         {
-            MakeFolders(path[..slash], name);
+            CreateFolders(path[..slash], name);
         }
 
-        _made[path] = kind;
+        _created[path] = kind;
         return path;
     }
 
-    private void MakeFolders(string path, string name)
+    private void CreateFolders(string path, string name)
     {
         for (var end = path.IndexOf('/', StringComparison.Ordinal); ; end = path.IndexOf('/', end + 1))
         {
             var part = end < 0 ? path : path[..end];
-            if (!_made.TryAdd(part, Kind.Folder) && _made[part] != Kind.Folder)
+            if (!_created.TryAdd(part, Kind.Folder) && _created[part] != Kind.Folder)
             {
-                throw Refused(name, $"'{Shown(part)}' is an earlier entry that is not a folder");
+                throw Rejected(name, $"'{Sanitize(part)}' is an earlier entry that is not a folder");
             }
 
             Directory.CreateDirectory(Path.Combine(folder, part), FolderMode);
@@ -159,11 +159,11 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     /// </summary>
     private static void RequireInside(string name, string path, string target)
     {
-        var parts = target.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(p => p != ".").ToList();
-        var climbs = parts.TakeWhile(p => p == "..").Count();
-        if (target.Length is 0 or > MaxPath || target.StartsWith('/') || target.Any(char.IsControl) || climbs > path.Count(c => c == '/') || parts.Skip(climbs).Contains(".."))
+        var segments = target.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(p => p != ".").ToList();
+        var parentSteps = segments.TakeWhile(p => p == "..").Count();
+        if (target.Length is 0 or > MaxPath || target.StartsWith('/') || target.Any(char.IsControl) || parentSteps > path.Count(c => c == '/') || segments.Skip(parentSteps).Contains(".."))
         {
-            throw Refused(name, $"it is a link to '{Shown(target)}', which leads out of the folder or has '..' in the middle");
+            throw Rejected(name, $"it is a link to '{Sanitize(target)}', which leads out of the folder or has '..' in the middle");
         }
     }
 
@@ -180,13 +180,13 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
             _bytes += read;
             if (_bytes > _maxBytes)
             {
-                throw Refused(name, $"it unpacks to more than {_maxBytes} bytes from {packedBytes} packed bytes");
+                throw Rejected(name, $"it unpacks to more than {_maxBytes} bytes from {packedBytes} packed bytes");
             }
 
-            _room.Take(read);
+            _freeSpace.BeforeWrite(read);
             file.Write(_buffer, 0, read);
         }
     }
 
-    private static string Shown(string name) => string.Concat(Model.Clip.To(name, 120).Select(c => char.IsControl(c) ? '?' : c));
+    private static string Sanitize(string name) => string.Concat(Model.Clip.To(name, 120).Select(c => char.IsControl(c) ? '?' : c));
 }

@@ -14,8 +14,8 @@ internal static class Unpacker
     private const int LinkType = 0xA000;
     private const int MaxLinkBytes = 4_096;
 
-    private const UnixFileMode Plain = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
-    private const UnixFileMode Program = Plain | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    private const UnixFileMode DefaultMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+    private const UnixFileMode ExecutableMode = DefaultMode | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     /// <summary>Unpacks the artifact according to its format.</summary>
     /// <param name="artifact">Path of the stored artifact.</param>
@@ -38,11 +38,11 @@ internal static class Unpacker
         }
         catch (Exception damage) when (damage is InvalidDataException or EndOfStreamException or FormatException or NotSupportedException or ArgumentException)
         {
-            throw new ArtifactException($"The archive {Clip.To(reference.Name, Names.MaxName)} is damaged or not a valid {Word(reference.Format)}: {damage.Message}", isFinal: true, damage);
+            throw new ArtifactException($"The archive {Clip.To(reference.Name, Names.MaxName)} is damaged or not a valid {FormatName(reference.Format)}: {damage.Message}", isPermanent: true, damage);
         }
         catch (IOException failure)
         {
-            throw ArtifactException.Of(failure, $"The archive {Clip.To(reference.Name, Names.MaxName)} could not be unpacked", folder);
+            throw ArtifactException.FromWriteFailure(failure, $"The archive {Clip.To(reference.Name, Names.MaxName)} could not be unpacked", folder);
         }
     }
 
@@ -50,10 +50,10 @@ internal static class Unpacker
     {
         if (name.Contains('/', StringComparison.Ordinal))
         {
-            throw UnpackTarget.Refused(name, "the name of a plain file contains a slash");
+            throw UnpackTarget.Rejected(name, "the name of a plain file contains a slash");
         }
 
-        target.File(name, content, Program);
+        target.File(name, content, ExecutableMode);
     }
 
     private static void UnpackTar(Stream content, UnpackTarget target)
@@ -62,11 +62,11 @@ internal static class Unpacker
         using var archive = new TarReader(plain);
         while (archive.GetNextEntry() is { } entry)
         {
-            Take(entry, target);
+            UnpackEntry(entry, target);
         }
     }
 
-    private static void Take(TarEntry entry, UnpackTarget target)
+    private static void UnpackEntry(TarEntry entry, UnpackTarget target)
     {
         switch (entry.EntryType)
         {
@@ -77,7 +77,7 @@ internal static class Unpacker
             case TarEntryType.SymbolicLink: target.Link(entry.Name, entry.LinkName); break;
             case TarEntryType.HardLink: target.HardLink(entry.Name, entry.LinkName, entry.Mode); break;
             case TarEntryType.GlobalExtendedAttributes: break;
-            default: throw UnpackTarget.Refused(entry.Name, $"it is a {entry.EntryType}, not a file, folder or link");
+            default: throw UnpackTarget.Rejected(entry.Name, $"it is a {entry.EntryType}, not a file, folder or link");
         }
     }
 
@@ -86,16 +86,16 @@ internal static class Unpacker
         using var archive = new ZipArchive(content, ZipArchiveMode.Read);
         foreach (var entry in archive.Entries)
         {
-            Take(entry, target);
+            UnpackEntry(entry, target);
         }
     }
 
-    private static void Take(ZipArchiveEntry entry, UnpackTarget target)
+    private static void UnpackEntry(ZipArchiveEntry entry, UnpackTarget target)
     {
         var attributes = entry.ExternalAttributes >> 16;
         if (entry.IsEncrypted)
         {
-            throw UnpackTarget.Refused(entry.FullName, "it is encrypted");
+            throw UnpackTarget.Rejected(entry.FullName, "it is encrypted");
         }
 
         if (entry.FullName.EndsWith('/'))
@@ -107,10 +107,10 @@ internal static class Unpacker
         using var data = entry.Open();
         switch (attributes & FileTypeMask)
         {
-            case 0 or RegularFile: target.File(entry.FullName, data, attributes == 0 ? Plain : (UnixFileMode)(attributes & 0x1FF)); break;
+            case 0 or RegularFile: target.File(entry.FullName, data, attributes == 0 ? DefaultMode : (UnixFileMode)(attributes & 0x1FF)); break;
             case LinkType: target.Link(entry.FullName, ReadLink(entry, data)); break;
             case FolderType: target.Folder(entry.FullName); break;
-            default: throw UnpackTarget.Refused(entry.FullName, "it is not a file, folder or link");
+            default: throw UnpackTarget.Rejected(entry.FullName, "it is not a file, folder or link");
         }
     }
 
@@ -118,10 +118,10 @@ internal static class Unpacker
     {
         var bytes = new byte[MaxLinkBytes + 1];
         var length = data.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
-        return length <= MaxLinkBytes ? System.Text.Encoding.UTF8.GetString(bytes, 0, length) : throw UnpackTarget.Refused(entry.FullName, "its link is too long");
+        return length <= MaxLinkBytes ? System.Text.Encoding.UTF8.GetString(bytes, 0, length) : throw UnpackTarget.Rejected(entry.FullName, "its link is too long");
     }
 
-    private static string Word(ArtifactFormat format) => format switch
+    private static string FormatName(ArtifactFormat format) => format switch
     {
         ArtifactFormat.TarGz => "tar.gz",
         ArtifactFormat.Zip => "zip",

@@ -11,23 +11,23 @@ namespace Pryvd.Agent.Artifacts;
 /// </summary>
 internal sealed class VersionFolders(AgentPaths paths)
 {
-    public const string Unfinished = ".new";
+    public const string StagingSuffix = ".new";
 
-    private const string Ready = ".ready";
+    private const string ReadySuffix = ".ready";
 
     /// <summary>Name prefix of folders that are being deleted.</summary>
-    private const string Gone = "gone-";
+    private const string TrashPrefix = "gone-";
 
     private readonly Lock _gate = new();
-    private readonly List<string> _making = [];
+    private readonly List<string> _acquired = [];
     private readonly Dictionary<string, long> _unneededSince = new(StringComparer.Ordinal);
     private AgentEffect.KeepVersions? _needed;
 
     /// <summary>How long to keep an unused version that may be needed again.</summary>
-    public TimeSpan ShortStay { get; init; } = TimeSpan.FromMinutes(10);
+    public TimeSpan ShortRetention { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>Sets the versions to keep. Nothing is deleted before the first call.</summary>
-    public void Need(AgentEffect.KeepVersions needed)
+    public void SetNeeded(AgentEffect.KeepVersions needed)
     {
         lock (_gate)
         {
@@ -35,68 +35,68 @@ internal sealed class VersionFolders(AgentPaths paths)
         }
     }
 
-    /// <summary>Protects the version's folder from deletion until <see cref="End"/> is called.</summary>
+    /// <summary>Protects the version's folder from deletion until <see cref="Release"/> is called.</summary>
     /// <returns>True if the version is ready. A folder with the same content under another version number is reused.</returns>
-    public bool Begin(VersionKey key)
+    public bool Acquire(VersionKey key)
     {
         lock (_gate)
         {
             var folder = paths.Version(key);
-            _making.Add(folder);
+            _acquired.Add(folder);
             if (IsReady(folder))
             {
                 return true;
             }
 
-            var former = Folders($"{paths.Versions}/{key.Component}").FirstOrDefault(other => other.EndsWith($"-{key.Content}", StringComparison.Ordinal) && IsReady(other) && !IsInUse(other));
-            if (former is null || Path.Exists(folder))
+            var sameContent = Folders($"{paths.Versions}/{key.Component}").FirstOrDefault(other => other.EndsWith($"-{key.Content}", StringComparison.Ordinal) && IsReady(other) && !IsInUse(other));
+            if (sameContent is null || Path.Exists(folder))
             {
                 return false;
             }
 
             // Link instead of rename, because prepare steps may have written the folder's path into its files.
-            Directory.CreateSymbolicLink(folder, new DirectoryInfo(former).LinkTarget ?? Path.GetFileName(former));
-            Finish(key);
+            Directory.CreateSymbolicLink(folder, new DirectoryInfo(sameContent).LinkTarget ?? Path.GetFileName(sameContent));
+            MarkReady(key);
             return true;
         }
     }
 
-    public void Finish(VersionKey key) => DurableFile.Write(paths.Version(key) + Ready, [], UnixFileMode.UserRead | UnixFileMode.UserWrite);
+    public void MarkReady(VersionKey key) => DurableFile.Write(paths.Version(key) + ReadySuffix, [], UnixFileMode.UserRead | UnixFileMode.UserWrite);
 
-    public void End(VersionKey key)
+    public void Release(VersionKey key)
     {
         lock (_gate)
         {
-            _making.Remove(paths.Version(key));
+            _acquired.Remove(paths.Version(key));
         }
     }
 
     /// <summary>Deletes versions that are not needed and whose retention has expired.</summary>
-    /// <param name="stayOf">Returns the retention for a component and the content hash of a version.</param>
-    /// <param name="forget">Called for each folder just before it is deleted.</param>
+    /// <param name="retentionOf">Returns the retention for a component and the content hash of a version.</param>
+    /// <param name="beforeDelete">Called for each folder just before it is deleted.</param>
     /// <exception cref="IOException">A folder could not be deleted.</exception>
-    public void Tidy(Func<string, string, VersionStay> stayOf, Action<string> forget)
+    public void Prune(Func<string, string, VersionRetention> retentionOf, Action<string> beforeDelete)
     {
         foreach (var folder in Folders(paths.Versions).SelectMany(Folders))
         {
-            if (PutAside(folder, stayOf) is { } gone)
+            if (MoveToTrash(folder, retentionOf) is { } trashPath)
             {
-                if (new DirectoryInfo(gone).LinkTarget is null)
+                if (new DirectoryInfo(trashPath).LinkTarget is null)
                 {
-                    forget(gone);
+                    beforeDelete(trashPath);
                 }
 
-                WholeFolder.Delete(gone);
+                DirectoryTree.Delete(trashPath);
             }
         }
     }
 
     /// <summary>Renames an expired folder, so that its slow deletion does not block the original name.</summary>
     /// <returns>The new path, or null if the folder is kept.</returns>
-    private string? PutAside(string folder, Func<string, string, VersionStay> stayOf)
+    private string? MoveToTrash(string folder, Func<string, string, VersionRetention> retentionOf)
     {
         var (component, name) = (Path.GetFileName(Path.GetDirectoryName(folder)!), Path.GetFileName(folder));
-        if (name.StartsWith(Gone, StringComparison.Ordinal))
+        if (name.StartsWith(TrashPrefix, StringComparison.Ordinal))
         {
             return folder;
         }
@@ -110,17 +110,17 @@ internal sealed class VersionFolders(AgentPaths paths)
             }
 
             _unneededSince.TryAdd(folder, Stopwatch.GetTimestamp());
-            var stay = IsReady(folder) ? stayOf(component, name[(name.IndexOf('-', StringComparison.Ordinal) + 1)..]) : VersionStay.None;
-            if (stay == VersionStay.UntilSettled || (stay == VersionStay.Short && Stopwatch.GetElapsedTime(_unneededSince[folder]) < ShortStay))
+            var retention = IsReady(folder) ? retentionOf(component, name[(name.IndexOf('-', StringComparison.Ordinal) + 1)..]) : VersionRetention.None;
+            if (retention == VersionRetention.UntilSettled || (retention == VersionRetention.Short && Stopwatch.GetElapsedTime(_unneededSince[folder]) < ShortRetention))
             {
                 return null;
             }
 
             _unneededSince.Remove(folder);
-            File.Delete(folder + Ready);
-            var gone = Path.Combine(Path.GetDirectoryName(folder)!, Gone + Path.GetRandomFileName());
-            Directory.Move(folder, gone);
-            return gone;
+            File.Delete(folder + ReadySuffix);
+            var trashPath = Path.Combine(Path.GetDirectoryName(folder)!, TrashPrefix + Path.GetRandomFileName());
+            Directory.Move(folder, trashPath);
+            return trashPath;
         }
     }
 
@@ -130,15 +130,15 @@ internal sealed class VersionFolders(AgentPaths paths)
     /// </summary>
     private bool IsInUse(string folder)
     {
-        var (component, whole) = (Path.GetDirectoryName(folder)!, folder.EndsWith(Unfinished, StringComparison.Ordinal) ? folder[..^Unfinished.Length] : folder);
-        var name = Path.GetFileName(whole);
-        return _making.Contains(whole)
-            || (_needed is { } needed && (needed.Needed.Any(key => paths.Version(key) == whole)
+        var (component, finalPath) = (Path.GetDirectoryName(folder)!, folder.EndsWith(StagingSuffix, StringComparison.Ordinal) ? folder[..^StagingSuffix.Length] : folder);
+        var name = Path.GetFileName(finalPath);
+        return _acquired.Contains(finalPath)
+            || (_needed is { } needed && (needed.Needed.Any(key => paths.Version(key) == finalPath)
                 || needed.Running.Any(run => run.Component == Path.GetFileName(component) && name.StartsWith($"{run.Version}-", StringComparison.Ordinal))))
             || Folders(component).Any(other => new DirectoryInfo(other).LinkTarget == name);
     }
 
-    private static bool IsReady(string folder) => Directory.Exists(folder) && File.Exists(folder + Ready);
+    private static bool IsReady(string folder) => Directory.Exists(folder) && File.Exists(folder + ReadySuffix);
 
     private static string[] Folders(string path) => Directory.Exists(path) ? Directory.GetDirectories(path) : [];
 }

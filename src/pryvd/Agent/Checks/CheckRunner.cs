@@ -10,37 +10,37 @@ namespace Pryvd.Agent.Checks;
 /// Runs the health checks of this node's instances (H1) independently of each other, and reports when their combined result
 /// changes.
 /// </summary>
-/// <param name="turned">Called on each change. Must not throw.</param>
+/// <param name="onHealthChanged">Called on each change. Must not throw.</param>
 /// <param name="bootMs">Reads CLOCK_BOOTTIME.</param>
-/// <param name="fails">Called with each new reason why the checks have not passed yet.</param>
+/// <param name="onFailing">Called with each new reason why the checks have not passed yet.</param>
 internal sealed class CheckRunner(
-    Func<AgentEvent.CheckTurned, ValueTask> turned, Func<long> bootMs, Func<AgentEvent.CheckFails, ValueTask>? fails = null, InstanceCounts? counts = null) : IAsyncDisposable
+    Func<AgentEvent.HealthChanged, ValueTask> onHealthChanged, Func<long> bootMs, Func<AgentEvent.CheckFailing, ValueTask>? onFailing = null, InstanceCounts? counts = null) : IAsyncDisposable
 {
     /// <summary>Maximum interval between checks until the first result, so that a successful start is noticed quickly.</summary>
-    private const int EagerMs = 200;
+    private const int StartupIntervalMs = 200;
 
     /// <summary>
     /// The startup interval for a command check in a container. It is longer because the engine needs 0.1 s of CPU time to start
     /// a command.
     /// </summary>
-    private const int EagerInsideMs = 1_000;
+    private const int ContainerStartupIntervalMs = 1_000;
 
     /// <summary>Number of failure reasons per run that are reported immediately. Further reasons are rate-limited.</summary>
-    private const int MostAtOnce = 5;
+    private const int MaxUnthrottledReports = 5;
 
-    private const int TellEachMs = 30_000;
+    private const int ReportIntervalMs = 30_000;
 
-    private readonly ConcurrentDictionary<(InstanceId Instance, long Run), Watched> _watched = new();
+    private readonly ConcurrentDictionary<(InstanceId Instance, long Run), RunChecks> _watched = new();
 
     public void Watch(DriverInstance run, Assignment assignment, ProbeTarget target)
     {
         var checks = assignment.Spec.Checks.Where(c => c.Kind != CheckKind.Process).ToList();
         if (checks.Count > 0)
         {
-            var watched = new Watched(this, run, checks, target);
+            var watched = new RunChecks(this, run, checks, target);
             if (_watched.TryAdd((run.Instance, run.Run), watched))
             {
-                watched.Begin();
+                watched.Start();
             }
         }
     }
@@ -49,7 +49,7 @@ internal sealed class CheckRunner(
     {
         if (_watched.TryRemove((instance, run), out var watched))
         {
-            _ = watched.EndAsync();
+            _ = watched.StopAsync();
         }
     }
 
@@ -59,26 +59,26 @@ internal sealed class CheckRunner(
         {
             if (_watched.TryRemove(key, out var watched))
             {
-                await watched.EndAsync();
+                await watched.StopAsync();
             }
         }
     }
 
     /// <summary>The checks of one run.</summary>
-    private sealed class Watched(CheckRunner runner, DriverInstance run, List<CheckSpec> checks, ProbeTarget target)
+    private sealed class RunChecks(CheckRunner runner, DriverInstance run, List<CheckSpec> checks, ProbeTarget target)
     {
         private readonly CancellationTokenSource _stop = new();
         private readonly SemaphoreSlim _gate = new(1);
         private readonly (CheckTally Tally, string Detail)[] _results = [.. checks.Select(_ => (CheckTally.New, ""))];
-        private bool? _said;
-        private string _problem = "";
-        private int _told;
-        private long _toldAt;
+        private bool? _reportedHealth;
+        private string _reportedError = "";
+        private int _reportCount;
+        private long _lastReportMs;
         private Task _running = Task.CompletedTask;
 
-        public void Begin() => _running = Task.WhenAll(checks.Select((_, number) => Task.Run(() => RepeatAsync(number))));
+        public void Start() => _running = Task.WhenAll(checks.Select((_, number) => Task.Run(() => RepeatAsync(number))));
 
-        public async Task EndAsync()
+        public async Task StopAsync()
         {
             await _stop.CancelAsync();
             await _running;
@@ -93,10 +93,10 @@ internal sealed class CheckRunner(
             {
                 while (!_stop.IsCancellationRequested)
                 {
-                    await LookAsync(number);
-                    var eager = check.Kind == CheckKind.Command && target.Inside is not null ? EagerInsideMs : EagerMs;
-                    var pause = _results[number].Tally.IsHealthy is null ? Math.Min(eager, check.IntervalMs) : check.IntervalMs;
-                    await Task.Delay(pause, _stop.Token);
+                    await ProbeAsync(number);
+                    var startupInterval = check.Kind == CheckKind.Command && target.Container is not null ? ContainerStartupIntervalMs : StartupIntervalMs;
+                    var delay = _results[number].Tally.IsHealthy is null ? Math.Min(startupInterval, check.IntervalMs) : check.IntervalMs;
+                    await Task.Delay(delay, _stop.Token);
                 }
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -105,25 +105,25 @@ internal sealed class CheckRunner(
             }
         }
 
-        private async Task LookAsync(int number)
+        private async Task ProbeAsync(int number)
         {
             try
             {
-                var began = runner.BootMs();
-                var problem = await Probes.LookAsync(checks[number], target, _stop.Token) ?? await StrangerAsync(number);
-                if (problem is not null && await WasHeldSinceAsync(began))
+                var startedAt = runner.BootMs();
+                var error = await Probes.ProbeAsync(checks[number], target, _stop.Token) ?? await FindPortConflictAsync(number);
+                if (error is not null && await WasFrozenSinceAsync(startedAt))
                 {
                     return;
                 }
 
-                runner.Counts?.Checked(run.Instance.Component, problem is null);
-                await TakeAsync(number, problem, _results[number].Tally.With(problem is null, runner.IsStarting(run, checks[number]), checks[number]));
+                runner.Counts?.Checked(run.Instance.Component, error is null);
+                await RecordResultAsync(number, error, _results[number].Tally.With(error is null, runner.IsStarting(run, checks[number]), checks[number]));
             }
-            catch (DriverException silence) when (silence.IsEngineSilent)
+            catch (DriverException failure) when (failure.IsEngineUnresponsive)
             {
                 // The health status is left unchanged: the instance may be serving normally while its container engine is
                 // unreachable.
-                await TakeAsync(number, silence.Message, _results[number].Tally);
+                await RecordResultAsync(number, failure.Message, _results[number].Tally);
             }
         }
 
@@ -131,11 +131,11 @@ internal sealed class CheckRunner(
         /// An instance cannot respond while it is frozen for a copy of its files, so a check that fails during that time is
         /// ignored.
         /// </summary>
-        private async Task<bool> WasHeldSinceAsync(long bootMs)
+        private async Task<bool> WasFrozenSinceAsync(long bootMs)
         {
             try
             {
-                return target.Driver is { } driver && (await driver.ListAsync(_stop.Token)).Any(known => known.Instance == run.Instance && known.Run == run.Run && known.HeldUntilBootMs >= bootMs);
+                return target.Driver is { } driver && (await driver.ListAsync(_stop.Token)).Any(known => known.Instance == run.Instance && known.Run == run.Run && known.FrozenUntilBootMs >= bootMs);
             }
             catch (DriverException)
             {
@@ -146,7 +146,7 @@ internal sealed class CheckRunner(
         /// <summary>
         /// Until an instance is known to be healthy, a check may be answered by another process that already had the port.
         /// </summary>
-        private async Task<string?> StrangerAsync(int number)
+        private async Task<string?> FindPortConflictAsync(int number)
         {
             if (_results[number].Tally.IsHealthy == true || target.Driver is not { } driver || !target.Ports.TryGetValue(checks[number].Port, out var port) || target.Published.Any(item => item.Name == checks[number].Port))
             {
@@ -155,8 +155,8 @@ internal sealed class CheckRunner(
 
             try
             {
-                return await driver.StrangerAtAsync(run.Instance, run.Run, port, _stop.Token) is { } stranger
-                    ? $"port {port} belongs to {stranger}, which was there before this instance"
+                return await driver.FindPortConflictAsync(run.Instance, run.Run, port, _stop.Token) is { } otherProcess
+                    ? $"port {port} belongs to {otherProcess}, which was there before this instance"
                     : null;
             }
             catch (DriverException)
@@ -166,21 +166,21 @@ internal sealed class CheckRunner(
             }
         }
 
-        private async Task TakeAsync(int number, string? problem, CheckTally tally)
+        private async Task RecordResultAsync(int number, string? error, CheckTally tally)
         {
             await _gate.WaitAsync(_stop.Token);
             try
             {
-                _results[number] = (tally, problem is null ? "" : $"check {checks[number].Name}: {problem}");
-                if (Verdict() is { } verdict && verdict != _said)
+                _results[number] = (tally, error is null ? "" : $"check {checks[number].Name}: {error}");
+                if (Verdict() is { } verdict && verdict != _reportedHealth)
                 {
-                    _said = verdict;
-                    await runner.SayAsync(run, verdict, verdict ? "" : Why());
+                    _reportedHealth = verdict;
+                    await runner.ReportChangeAsync(run, verdict, verdict ? "" : UnhealthyErrors());
                 }
-                else if (_said is null && Problems() is { Length: > 0 } problems && problems != _problem && MayTell() && runner.Fails is { } tell)
+                else if (_reportedHealth is null && AllErrors() is { Length: > 0 } errors && errors != _reportedError && CanReport() && runner.OnFailing is { } report)
                 {
-                    (_problem, _told, _toldAt) = (problems, _told + 1, runner.BootMs());
-                    await tell(new AgentEvent.CheckFails(run.Instance, run.Run, _problem));
+                    (_reportedError, _reportCount, _lastReportMs) = (errors, _reportCount + 1, runner.BootMs());
+                    await report(new AgentEvent.CheckFailing(run.Instance, run.Run, _reportedError));
                 }
             }
             finally
@@ -193,7 +193,7 @@ internal sealed class CheckRunner(
         /// Limits the rate of reports to the cluster, because a command's output may differ each time, for example by a
         /// timestamp.
         /// </summary>
-        private bool MayTell() => _told < MostAtOnce || runner.BootMs() - _toldAt >= TellEachMs;
+        private bool CanReport() => _reportCount < MaxUnthrottledReports || runner.BootMs() - _lastReportMs >= ReportIntervalMs;
 
         /// <summary>Returns false if any check is unhealthy, true if all are healthy, and null otherwise.</summary>
         private bool? Verdict()
@@ -206,12 +206,12 @@ internal sealed class CheckRunner(
             return _results.All(r => r.Tally.IsHealthy == true) ? true : null;
         }
 
-        private string Problems() => string.Join("; ", _results.Where(r => r.Detail.Length > 0).Select(r => r.Detail));
+        private string AllErrors() => string.Join("; ", _results.Where(r => r.Detail.Length > 0).Select(r => r.Detail));
 
-        private string Why() => string.Join("; ", _results.Where(r => r.Tally.IsHealthy == false && r.Detail.Length > 0).Select(r => r.Detail));
+        private string UnhealthyErrors() => string.Join("; ", _results.Where(r => r.Tally.IsHealthy == false && r.Detail.Length > 0).Select(r => r.Detail));
     }
 
-    private Func<AgentEvent.CheckFails, ValueTask>? Fails => fails;
+    private Func<AgentEvent.CheckFailing, ValueTask>? OnFailing => onFailing;
 
     private InstanceCounts? Counts => counts;
 
@@ -219,5 +219,5 @@ internal sealed class CheckRunner(
 
     private bool IsStarting(DriverInstance run, CheckSpec check) => bootMs() - run.StartedBootMs < check.StartupMs;
 
-    private ValueTask SayAsync(DriverInstance run, bool healthy, string detail) => turned(new AgentEvent.CheckTurned(run.Instance, run.Run, healthy, detail));
+    private ValueTask ReportChangeAsync(DriverInstance run, bool healthy, string detail) => onHealthChanged(new AgentEvent.HealthChanged(run.Instance, run.Run, healthy, detail));
 }

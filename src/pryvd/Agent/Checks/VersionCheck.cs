@@ -15,11 +15,11 @@ internal static class VersionCheck
         {
             try
             {
-                var problem = await Probes.LookAsync(check, target, cancel);
-                tally = tally.With(problem is null, starting: false, check);
+                var error = await Probes.ProbeAsync(check, target, cancel);
+                tally = tally.With(error is null, starting: false, check);
                 if (tally.IsHealthy is { } passed)
                 {
-                    return passed ? null : problem;
+                    return passed ? null : error;
                 }
             }
             catch (DriverException)

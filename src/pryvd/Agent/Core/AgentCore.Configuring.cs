@@ -7,12 +7,12 @@ namespace Pryvd.Agent.Core;
 /// <summary>Tracks the configuration of instances, and notifies running instances when it changes.</summary>
 public sealed partial class AgentCore
 {
-    private Configuration? Configure(InstanceFacts facts, Assignment order)
+    private Configuration? Configure(InstanceRuntime runtime, Assignment assignment)
     {
-        var isNeeded = Configuration.IsNeededBy(order.Spec);
-        if (isNeeded || (facts.LastConfiguration ?? Configuration.None) != Configuration.None)
+        var isNeeded = Configuration.IsNeededBy(assignment.Spec);
+        if (isNeeded || (runtime.LastConfiguration ?? Configuration.None) != Configuration.None)
         {
-            _effects.Add(new AgentEffect.Configure(order));
+            _effects.Add(new AgentEffect.Configure(assignment));
         }
 
         if (!isNeeded)
@@ -20,29 +20,29 @@ public sealed partial class AgentCore
             return Configuration.None;
         }
 
-        return facts.LastConfiguration == Configuration.None ? null : facts.LastConfiguration;
+        return runtime.LastConfiguration == Configuration.None ? null : runtime.LastConfiguration;
     }
 
     private void OnConfigured(AgentEvent.Configured configured)
     {
-        if (_instances.TryGetValue(configured.Instance, out var facts) && facts.Order is { } order && configured.Configuration.IsFor(order))
+        if (_instances.TryGetValue(configured.Instance, out var runtime) && runtime.Assignment is { } assignment && configured.Configuration.IsFor(assignment))
         {
-            _instances[configured.Instance] = facts with { LastConfiguration = configured.Configuration };
+            _instances[configured.Instance] = runtime with { LastConfiguration = configured.Configuration };
         }
     }
 
     /// <summary>Redacts the driver's messages about a run, because they may quote its command line.</summary>
-    private DriverInstance Worded(DriverInstance run) => run.Trouble.Length == 0 && run.End is not { Reason.Length: > 0 } ? run : run with
+    private DriverInstance Redact(DriverInstance run) => run.Error.Length == 0 && run.End is not { Reason.Length: > 0 } ? run : run with
     {
-        Trouble = Worded(run.Instance, run.Trouble),
-        End = run.End is { } end ? end with { Reason = Worded(run.Instance, end.Reason) } : null,
+        Error = Redact(run.Instance, run.Error),
+        End = run.End is { } end ? end with { Reason = Redact(run.Instance, end.Reason) } : null,
     };
 
-    private string Worded(InstanceId instance, string reason) => Facts(instance) switch
+    private string Redact(InstanceId instance, string reason) => RuntimeOf(instance) switch
     {
         _ when reason.Length == 0 => reason,
-        { Order: { } order, LastConfiguration: { } configuration } => StartOrders.WordingOf(order, _self, _orders.Epoch, configuration).Of(reason),
-        { Order: { } order } when !Configuration.IsNeededBy(order.Spec) => reason,
+        { Assignment: { } assignment, LastConfiguration: { } configuration } => StartRequestBuilder.RedactorFor(assignment, _self, _assignments.Epoch, configuration).Redact(reason),
+        { Assignment: { } assignment } when !Configuration.IsNeededBy(assignment.Spec) => reason,
         _ => "the reason will be shown once its variables have been read",
     };
 
@@ -50,45 +50,45 @@ public sealed partial class AgentCore
     /// Notifies a run of files that changed since its start or the last notification. After a daemon crash the notification may
     /// be repeated. A run that is still starting is skipped, because it may not handle signals yet.
     /// </summary>
-    private void Tell(InstanceFacts facts)
+    private void NotifyReload(InstanceRuntime runtime)
     {
-        if (facts is not { Order: { } order, Configuration: { Marks.Count: > 0 } configuration, Current: { } run, Telling: null, Status.State: InstanceState.Healthy or InstanceState.Unhealthy }
-            || !facts.Obeys(run) || facts.Asked.Contains(run.Run) || _stopsAtMs is not null)
+        if (runtime is not { Assignment: { } assignment, Configuration: { ContentHashes.Count: > 0 } configuration, Current: { } run, ReloadingRun: null, Status.State: InstanceState.Healthy or InstanceState.Unhealthy }
+            || !runtime.IsUpToDate(run) || runtime.StopRequested.Contains(run.Run) || _stopsAtMs is not null)
         {
             return;
         }
 
-        var changed = order.Spec.Files.Where(file => configuration.Marks.GetValueOrDefault(file.Path) != facts.Known.GetValueOrDefault(file.Path)).ToList();
+        var changed = assignment.Spec.Files.Where(file => configuration.ContentHashes.GetValueOrDefault(file.Path) != runtime.NotifiedHashes.GetValueOrDefault(file.Path)).ToList();
         if (changed.Count > 0)
         {
-            _instances[facts.Instance] = facts with { Telling = run.Run };
-            _effects.Add(new AgentEffect.Tell(run, order, configuration, changed));
+            _instances[runtime.Instance] = runtime with { ReloadingRun = run.Run };
+            _effects.Add(new AgentEffect.NotifyReload(run, assignment, configuration, changed));
         }
     }
 
-    private void OnTold(AgentEvent.Told told)
+    private void OnReloadNotified(AgentEvent.ReloadNotified notified)
     {
-        var facts = Facts(told.Instance);
-        if (facts.Telling != told.Run)
+        var runtime = RuntimeOf(notified.Instance);
+        if (runtime.ReloadingRun != notified.Run)
         {
             return;
         }
 
-        var isRunning = facts.Current?.Run == told.Run;
-        _instances[told.Instance] = facts with { Telling = null, TellProblem = isRunning ? Clip(told.Problem) : "" };
+        var isRunning = runtime.Current?.Run == notified.Run;
+        _instances[notified.Instance] = runtime with { ReloadingRun = null, ReloadError = isRunning ? Clip(notified.Error) : "" };
         if (isRunning)
         {
-            Know(told.Instance, facts.Known.SetItems(told.Marks));
+            SetNotifiedHashes(notified.Instance, runtime.NotifiedHashes.SetItems(notified.ContentHashes));
         }
     }
 
     /// <summary>Records the configuration hashes that the current run has received.</summary>
-    private void Know(InstanceId instance, ImmutableSortedDictionary<string, string> marks)
+    private void SetNotifiedHashes(InstanceId instance, ImmutableSortedDictionary<string, string> hashes)
     {
-        Change(instance, facts => facts with { Known = marks });
-        if (_memory.Obeyed.GetValueOrDefault(instance) is { } obeyed && !ReferenceEquals(obeyed.Known, marks))
+        Change(instance, runtime => runtime with { NotifiedHashes = hashes });
+        if (_memory.Accepted.GetValueOrDefault(instance) is { } accepted && !ReferenceEquals(accepted.NotifiedHashes, hashes))
         {
-            _memory = _memory with { Obeyed = _memory.Obeyed.SetItem(instance, obeyed with { Known = marks }) };
+            _memory = _memory with { Accepted = _memory.Accepted.SetItem(instance, accepted with { NotifiedHashes = hashes }) };
         }
     }
 }

@@ -4,7 +4,7 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     /// <summary>Time that the leader, which may be this node, needs to reassign the instances that can run elsewhere.</summary>
-    private const int GiveAwayMs = 1_000;
+    private const int ReassignWaitMs = 1_000;
 
     /// <summary>When to start stopping instances. Null unless the machine is shutting down.</summary>
     private long? _stopsAtMs;
@@ -16,38 +16,38 @@ public sealed partial class AgentCore
     /// True once all instances have stopped, the leader has been notified, and the instances that can run elsewhere have been
     /// reassigned.
     /// </summary>
-    public bool HasEnded { get; private set; }
+    public bool IsShutdownComplete { get; private set; }
 
     /// <summary>Maximum time that the shutdown of all instances may take.</summary>
-    public int LongestEndMs => MachineEnd.PatienceMs + GiveAwayMs + _instances.Values
-        .Where(facts => !facts.IsIdle).Select(facts => StopOf(facts).GraceMs).DefaultIfEmpty(0).Max();
+    public int MaxShutdownMs => ShutdownSteps.TimeoutMs + ReassignWaitMs + _instances.Values
+        .Where(runtime => !runtime.IsIdle).Select(runtime => StopOf(runtime).GraceMs).DefaultIfEmpty(0).Max();
 
     /// <summary>Passes a changed stop policy to the driver. The instance does not need a restart for it.</summary>
-    private void KeepStop(InstanceFacts facts)
+    private void SyncStopPolicy(InstanceRuntime runtime)
     {
-        foreach (var run in facts.Alive.Where(run => facts.IsOfOrder(run) && run.Stop is { } held && held != facts.Order!.Spec.Stop))
+        foreach (var run in runtime.Alive.Where(run => runtime.BelongsToAssignment(run) && run.Stop is { } policy && policy != runtime.Assignment!.Spec.Stop))
         {
-            _effects.Add(new AgentEffect.SetStop(facts.Instance, run.Run, facts.Order!.Spec.Stop));
-            Change(facts.Instance, f => f.WithAlive(run with { Stop = facts.Order.Spec.Stop }));
+            _effects.Add(new AgentEffect.SetStop(runtime.Instance, run.Run, runtime.Assignment!.Spec.Stop));
+            Change(runtime.Instance, f => f.WithAlive(run with { Stop = runtime.Assignment.Spec.Stop }));
         }
     }
 
-    private void OnMachineEnds()
+    private void OnMachineShutdown()
     {
-        _stopsAtMs ??= _nowMs + MachineEnd.PatienceMs;
-        _reporting = _reporting with { IsUrgent = true, IsMachineEnding = true, IsUnderWay = false };
+        _stopsAtMs ??= _nowMs + ShutdownSteps.TimeoutMs;
+        _reporting = _reporting with { IsUrgent = true, IsMachineShuttingDown = true, IsInFlight = false };
     }
 
-    private void NoteEnd()
+    private void UpdateShutdownState()
     {
-        if (_stopsAtMs is null || !_isListed || _instances.Values.Any(facts => !facts.IsIdle))
+        if (_stopsAtMs is null || !_isListed || _instances.Values.Any(runtime => !runtime.IsIdle))
         {
             return;
         }
 
         _idleSinceMs ??= _nowMs;
-        var isGivenAway = _instances.Values.All(facts => facts.Order is not { Spec.MayRunElsewhere: true });
-        HasEnded = _reporting is { IsUrgent: false, IsUnderWay: false } && (isGivenAway || _nowMs >= _idleSinceMs + GiveAwayMs);
-        Wake(_nowMs < _idleSinceMs + GiveAwayMs ? _idleSinceMs.Value + GiveAwayMs : long.MaxValue);
+        var isReassigned = _instances.Values.All(runtime => runtime.Assignment is not { Spec.MayRunElsewhere: true });
+        IsShutdownComplete = _reporting is { IsUrgent: false, IsInFlight: false } && (isReassigned || _nowMs >= _idleSinceMs + ReassignWaitMs);
+        Wake(_nowMs < _idleSinceMs + ReassignWaitMs ? _idleSinceMs.Value + ReassignWaitMs : long.MaxValue);
     }
 }

@@ -8,40 +8,40 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     /// <summary>The flag is also persisted, in case the daemon restarts while the instance runs.</summary>
-    private void NoteFormerUsers(InstanceId instance, bool areThere)
+    private void SetHasRemovedUsers(InstanceId instance, bool hasRemovedUsers)
     {
-        Change(instance, facts => facts with { HasFormerUsers = areThere, DeleteTrouble = null });
-        if (_memory.Obeyed.GetValueOrDefault(instance) is { } obeyed && obeyed.HasFormerUsers != areThere)
+        Change(instance, runtime => runtime with { HasRemovedUsers = hasRemovedUsers, DeleteFailure = null });
+        if (_memory.Accepted.GetValueOrDefault(instance) is { } accepted && accepted.HasRemovedUsers != hasRemovedUsers)
         {
-            _memory = _memory with { Obeyed = _memory.Obeyed.SetItem(instance, obeyed with { HasFormerUsers = areThere }) };
+            _memory = _memory with { Accepted = _memory.Accepted.SetItem(instance, accepted with { HasRemovedUsers = hasRemovedUsers }) };
         }
     }
 
     /// <summary>In an instance with several parts, the part that has the delete hook blocks traffic for all of them.</summary>
-    private void OnFormerUsersFound(InstanceId instance)
+    private void OnRemovedUsersFound(InstanceId instance)
     {
-        foreach (var held in _instances.Values.Where(facts => facts.Instance.Whole == instance && facts.Order?.Spec.Hooks.ContainsKey(HookNames.Delete) == true).ToList())
+        foreach (var part in _instances.Values.Where(runtime => runtime.Instance.Parent == instance && runtime.Assignment?.Spec.Hooks.ContainsKey(HookNames.Delete) == true).ToList())
         {
-            NoteFormerUsers(held.Instance, areThere: true);
+            SetHasRemovedUsers(part.Instance, hasRemovedUsers: true);
         }
     }
 
-    private void OnFormerUsersDeleted(AgentEvent.FormerUsersDeleted deleted)
+    private void OnRemovedUsersDeleted(AgentEvent.RemovedUsersDeleted deleted)
     {
-        var facts = Facts(deleted.Instance);
-        if (facts.Deleting != deleted.Run)
+        var runtime = RuntimeOf(deleted.Instance);
+        if (runtime.Deleting != deleted.Run)
         {
             return;
         }
 
-        _instances[deleted.Instance] = facts with { Deleting = null, DeleteTrouble = deleted.Problem is null ? null : Later(facts with { Trouble = facts.DeleteTrouble }, deleted.Problem) };
-        if (deleted.Problem is { } problem)
+        _instances[deleted.Instance] = runtime with { Deleting = null, DeleteFailure = deleted.Error is null ? null : NextFailure(runtime with { StartFailure = runtime.DeleteFailure }, deleted.Error) };
+        if (deleted.Error is { } error)
         {
-            Say(true, $"{deleted.Instance} has data of removed users and will not serve until that data is deleted: {problem}");
+            Log(true, $"{deleted.Instance} has data of removed users and will not serve until that data is deleted: {error}");
         }
-        else if (facts.Current?.Run == deleted.Run)
+        else if (runtime.Current?.Run == deleted.Run)
         {
-            NoteFormerUsers(deleted.Instance, areThere: false);
+            SetHasRemovedUsers(deleted.Instance, hasRemovedUsers: false);
         }
     }
 }

@@ -8,62 +8,62 @@ namespace Pryvd.Agent.Core;
 /// <summary>Decides which assignments to accept, and handles the leader's replies to reports.</summary>
 public sealed partial class AgentCore
 {
-    private void Obey()
+    private void AcceptAssignments()
     {
-        if (ReferenceEquals(_pending, _orders) || ReferenceEquals(_pending, Orders.None))
+        if (ReferenceEquals(_pending, _assignments) || ReferenceEquals(_pending, NodeAssignments.None))
         {
             return;
         }
 
-        var refusal = OrderGate.Refusal(_pending, _memory.Through, _confirmed);
-        SayRefusal(refusal ?? "");
-        if (refusal is not null)
+        var rejection = StaleAssignmentFilter.FindRejection(_pending, _memory.Through, _confirmed);
+        LogRejection(rejection ?? "");
+        if (rejection is not null)
         {
             return;
         }
 
-        _orders = _pending;
-        var isNew = _memory.Through == OrderMark.None;
-        foreach (var instance in _instances.Keys.Union(_orders.Mine.Keys).ToList())
+        _assignments = _pending;
+        var isNew = _memory.Through == AssignmentStamp.None;
+        foreach (var instance in _instances.Keys.Union(_assignments.Mine.Keys).ToList())
         {
-            Obey(Facts(instance), _orders.Mine.GetValueOrDefault(instance), isNew);
+            AcceptAssignment(RuntimeOf(instance), _assignments.Mine.GetValueOrDefault(instance), isNew);
         }
 
-        var newest = new OrderMark(_orders.Epoch, _orders.Mine.Values.Select(a => a.Generation).DefaultIfEmpty(0).Max());
+        var newest = new AssignmentStamp(_assignments.Epoch, _assignments.Mine.Values.Select(a => a.Generation).DefaultIfEmpty(0).Max());
         _memory = _memory with { Through = newest > _memory.Through ? newest : _memory.Through };
     }
 
     /// <summary>Applies the assignment of one instance.</summary>
-    /// <param name="order">Null if the instance is not assigned to this node.</param>
+    /// <param name="assignment">Null if the instance is not assigned to this node.</param>
     /// <param name="isNew">True if the agent has no persisted memory. Existing assignments were then issued to an earlier
     /// incarnation of this node.</param>
-    private void Obey(InstanceFacts facts, Assignment? order, bool isNew)
+    private void AcceptAssignment(InstanceRuntime runtime, Assignment? assignment, bool isNew)
     {
-        if (order is null)
+        if (assignment is null)
         {
-            _instances[facts.Instance] = facts with { Order = null, Version = null, Recorded = null, Status = null };
+            _instances[runtime.Instance] = runtime with { Assignment = null, Version = null, Recorded = null, Status = null };
             return;
         }
 
-        if (_memory.Obeyed.TryGetValue(facts.Instance, out var obeyed) && Mark(order) < obeyed.Mark)
+        if (_memory.Accepted.TryGetValue(runtime.Instance, out var accepted) && StampOf(assignment) < accepted.Stamp)
         {
-            Say(true, $"{facts.Instance}: the assignment of {Mark(order)} is rejected, because the newer one of {obeyed.Mark} was already accepted.");
+            Log(true, $"{runtime.Instance}: the assignment of {StampOf(assignment)} is rejected, because the newer one of {accepted.Stamp} was already accepted.");
             return;
         }
 
-        var recorded = _orders.Recorded.GetValueOrDefault(facts.Instance);
-        var next = facts.Order is { } former ? Rechecked(Continued(facts, former, order), former, order) : Begun(facts, order, recorded);
-        var kept = obeyed?.Mark == Mark(order) ? obeyed : null;
-        var lease = isNew ? FormerOf(facts, order) : kept?.Former?.Within(_nowMs);
-        _instances[facts.Instance] = next with { Order = order, Former = lease, Recorded = recorded, Known = obeyed?.Known ?? Configuration.NoMarks, HasFormerUsers = obeyed is { HasFormerUsers: true } };
-        if (!ReferenceEquals(facts.Order, order))
+        var recorded = _assignments.Recorded.GetValueOrDefault(runtime.Instance);
+        var next = runtime.Assignment is { } previous ? ApplyCheckChange(ApplyAssignmentChange(runtime, previous, assignment), previous, assignment) : InitializeRuntime(runtime, assignment, recorded);
+        var unchanged = accepted?.Stamp == StampOf(assignment) ? accepted : null;
+        var lease = isNew ? PreviousLeaseOf(runtime, assignment) : unchanged?.PreviousLease?.ClampTo(_nowMs);
+        _instances[runtime.Instance] = next with { Assignment = assignment, PreviousLease = lease, Recorded = recorded, NotifiedHashes = accepted?.NotifiedHashes ?? Configuration.NoHashes, HasRemovedUsers = accepted is { HasRemovedUsers: true } };
+        if (!ReferenceEquals(runtime.Assignment, assignment))
         {
-            Change(facts.Instance, f => f with { Version = VersionKey.Of(order), LastConfiguration = Configure(f, order) });
+            Change(runtime.Instance, f => f with { Version = VersionKey.For(assignment), LastConfiguration = Configure(f, assignment) });
         }
 
-        _memory = _memory with { Obeyed = _memory.Obeyed.SetItem(facts.Instance, new ObeyedOrder(Mark(order), order.Spec.Stop, kept is { HomeMade: true }, lease) { Known = obeyed?.Known ?? Configuration.NoMarks, HasFormerUsers = obeyed is { HasFormerUsers: true } }) };
-        var asksForLease = order is { Wanted: true, IsLeased: true } && (facts.Order is not { Wanted: true } || facts.Order.Generation != order.Generation);
-        if (asksForLease || HasNowStopped(facts, order, recorded))
+        _memory = _memory with { Accepted = _memory.Accepted.SetItem(runtime.Instance, new AcceptedAssignment(StampOf(assignment), assignment.Spec.Stop, unchanged is { HomeMade: true }, lease) { NotifiedHashes = accepted?.NotifiedHashes ?? Configuration.NoHashes, HasRemovedUsers = accepted is { HasRemovedUsers: true } }) };
+        var needsLease = assignment is { Wanted: true, IsLeased: true } && (runtime.Assignment is not { Wanted: true } || runtime.Assignment.Generation != assignment.Generation);
+        if (needsLease || HasNowStopped(runtime, assignment, recorded))
         {
             _reporting = _reporting with { IsUrgent = true };
         }
@@ -73,113 +73,113 @@ public sealed partial class AgentCore
     /// A stop only counts once this node reports that it has read the recorded stop. The node that takes the instance over waits
     /// for that report.
     /// </summary>
-    private static bool HasNowStopped(InstanceFacts facts, Assignment order, InstanceStatus? recorded) =>
-        !order.Wanted && recorded is { State: InstanceState.Stopped } && facts.Recorded is not { State: InstanceState.Stopped };
+    private static bool HasNowStopped(InstanceRuntime runtime, Assignment assignment, InstanceStatus? recorded) =>
+        !assignment.Wanted && recorded is { State: InstanceState.Stopped } && runtime.Recorded is not { State: InstanceState.Stopped };
 
     /// <summary>
     /// Returns the lease that an earlier incarnation of this node may still hold. Null if none was granted, or if the driver
     /// knows the run.
     /// </summary>
-    private FormerLease? FormerOf(InstanceFacts facts, Assignment order) =>
-        order.IsLeased && order.Generation <= _confirmed!.Value.Applied.Value
-        && !facts.Alive.Concat(facts.LastEnd is { } last ? [last] : []).Any(run => run.Generation == order.Generation)
-            ? new FormerLease(_nowMs + _orders.LongestLeaseMs, _orders.LongestLeaseMs)
+    private InheritedLease? PreviousLeaseOf(InstanceRuntime runtime, Assignment assignment) =>
+        assignment.IsLeased && assignment.Generation <= _confirmed!.Value.Applied.Value
+        && !runtime.Alive.Concat(runtime.LastEnd is { } last ? [last] : []).Any(run => run.Generation == assignment.Generation)
+            ? new InheritedLease(_nowMs + _assignments.MaxLeaseMs, _assignments.MaxLeaseMs)
             : null;
 
     /// <summary>Restores the backoff and the recorded crash loop, in case the daemon restarted during a crash loop.</summary>
-    private static InstanceFacts Begun(InstanceFacts facts, Assignment order, InstanceStatus? recorded)
+    private static InstanceRuntime InitializeRuntime(InstanceRuntime runtime, Assignment assignment, InstanceStatus? recorded)
     {
-        var crashes = facts.LastEnd is { } end && end.Generation == order.Generation && end.SpecVersion == order.RunVersion && end.Restart >= order.Restart && IsCrash(end)
-            ? CrashBook.Empty.Crashed(end, order.Spec.Restart)
-            : CrashBook.Empty;
-        var isLoop = recorded is { State: InstanceState.CrashLoop } && recorded.SpecVersion == order.RunVersion;
-        return facts with
+        var crashes = runtime.LastEnd is { } end && end.Generation == assignment.Generation && end.SpecVersion == assignment.RunVersion && end.Restart >= assignment.Restart && IsCrash(end)
+            ? CrashHistory.Empty.Crashed(end, assignment.Spec.Restart)
+            : CrashHistory.Empty;
+        var isLoop = recorded is { State: InstanceState.CrashLoop } && recorded.SpecVersion == assignment.RunVersion;
+        return runtime with
         {
-            Folder = FolderFacts.Unknown,
-            Trouble = null,
-            Crashes = isLoop ? CrashBook.Looping(order.Spec.Restart) with { NextAtMs = crashes.NextAtMs } : crashes,
+            Folder = FolderStatus.Unknown,
+            StartFailure = null,
+            Crashes = isLoop ? CrashHistory.Looping(assignment.Spec.Restart) with { NextAtMs = crashes.NextAtMs } : crashes,
         };
     }
 
     private static bool IsCrash(DriverInstance run) => run.End!.Cause is not (RunEndCause.Stopped or RunEndCause.Fenced);
 
     /// <summary>A changed assignment resets the crash history and start failures of the previous one.</summary>
-    private InstanceFacts Continued(InstanceFacts facts, Assignment former, Assignment order)
+    private InstanceRuntime ApplyAssignmentChange(InstanceRuntime runtime, Assignment previous, Assignment assignment)
     {
-        var isOther = former.Generation != order.Generation;
-        if (!isOther && former.RunVersion == order.RunVersion && former.Restart == order.Restart && former.Wanted == order.Wanted && former.Spec.Checks.SequenceEqual(order.Spec.Checks))
+        var isNewGeneration = previous.Generation != assignment.Generation;
+        if (!isNewGeneration && previous.RunVersion == assignment.RunVersion && previous.Restart == assignment.Restart && previous.Wanted == assignment.Wanted && previous.Spec.Checks.SequenceEqual(assignment.Spec.Checks))
         {
-            return facts;
+            return runtime;
         }
 
-        if (former.Restart != order.Restart && facts.Version is { } version && _versions.GetValueOrDefault(version) is { Stage: VersionStage.Failed })
+        if (previous.Restart != assignment.Restart && runtime.Version is { } version && _versions.GetValueOrDefault(version) is { Stage: VersionStage.Failed })
         {
             _versions.Remove(version);
         }
 
-        var keepsFolder = !isOther && facts.Folder.Stage is FolderStage.Ready or FolderStage.Making && former.Spec.KeepsData == order.Spec.KeepsData;
-        return facts with { Crashes = CrashBook.Empty, Trouble = null, Folder = keepsFolder ? facts.Folder : FolderFacts.Unknown };
+        var keepsFolder = !isNewGeneration && runtime.Folder.Stage is FolderStage.Ready or FolderStage.Creating && previous.Spec.KeepsData == assignment.Spec.KeepsData;
+        return runtime with { Crashes = CrashHistory.Empty, StartFailure = null, Folder = keepsFolder ? runtime.Folder : FolderStatus.Unknown };
     }
 
     /// <summary>
     /// Handles changed checks of a running instance. The instance keeps its health status until the new checks have a result.
     /// </summary>
-    private InstanceFacts Rechecked(InstanceFacts facts, Assignment former, Assignment order)
+    private InstanceRuntime ApplyCheckChange(InstanceRuntime runtime, Assignment previous, Assignment assignment)
     {
-        if (ReferenceEquals(former.Spec, order.Spec) || former.Spec.Checks.SequenceEqual(order.Spec.Checks))
+        if (ReferenceEquals(previous.Spec, assignment.Spec) || previous.Spec.Checks.SequenceEqual(assignment.Spec.Checks))
         {
-            return facts;
+            return runtime;
         }
 
-        var unwatched = Unwatched(facts) with { Found = null };
-        if (!order.Spec.IsProbed || facts.Current is not { } run)
+        var unwatched = StopChecks(runtime) with { AdoptedRun = null };
+        if (!assignment.Spec.IsProbed || runtime.Current is not { } run)
         {
             return unwatched with { Health = null };
         }
 
         _reporting = _reporting with { IsUrgent = true };
-        return facts.Status is { State: InstanceState.Healthy } ? unwatched with { Health = new HealthFacts(run.Run, true, StatusNote.ChecksAwaited.Sentence()) { Note = StatusNote.ChecksAwaited } } : unwatched;
+        return runtime.Status is { State: InstanceState.Healthy } ? unwatched with { Health = new HealthResult(run.Run, true, StatusReason.ChecksAwaited.Sentence()) { Note = StatusReason.ChecksAwaited } } : unwatched;
     }
 
     /// <summary>An instance that has run since the machine booted may start again: its disk cannot have been exchanged since.</summary>
-    private LocalStep? AwaitedDisk(InstanceFacts facts)
+    private LocalStep? AwaitedDisk(InstanceRuntime runtime)
     {
-        var hasRunSinceBoot = facts.LastEnd is { End: { EndedBootMs: > 0 } end } last && facts.IsOfOrder(last)
-            && (end.Cause is RunEndCause.Exited or RunEndCause.OutOfMemory || facts.Unwell?.Run == last.Run);
-        return _orders.Unverified.Contains(facts.Instance.Whole) && !hasRunSinceBoot
-            ? LocalStep.Say(InstanceState.Pending, "waits until its node has verified that its disk is not an older copy")
+        var hasRunSinceBoot = runtime.LastEnd is { End: { EndedBootMs: > 0 } end } last && runtime.BelongsToAssignment(last)
+            && (end.Cause is RunEndCause.Exited or RunEndCause.OutOfMemory || runtime.StoppedUnhealthy?.Run == last.Run);
+        return _assignments.Unverified.Contains(runtime.Instance.Parent) && !hasRunSinceBoot
+            ? LocalStep.Status(InstanceState.Pending, "waits until its node has verified that its disk is not an older copy")
             : null;
     }
 
-    private OrderMark Mark(Assignment order) => new(_orders.Epoch, order.Generation);
+    private AssignmentStamp StampOf(Assignment assignment) => new(_assignments.Epoch, assignment.Generation);
 
-    private void SayRefusal(string refusal)
+    private void LogRejection(string rejection)
     {
-        if (refusal != _refusal && refusal.Length > 0 && _instances.Count > 0)
+        if (rejection != _rejection && rejection.Length > 0 && _instances.Count > 0)
         {
-            Say(true, $"Instances on this node are left unchanged: {refusal}.");
+            Log(true, $"Instances on this node are left unchanged: {rejection}.");
         }
 
-        _refusal = refusal;
+        _rejection = rejection;
     }
 
     /// <summary>A lease is counted from the time at which the report was sent, not from the reply.</summary>
-    private void OnAnswered(AgentReportReply reply)
+    private void OnReportAnswered(AgentReportReply reply)
     {
         var sentAtMs = _reporting.SentAtMs;
         _reporting = _reporting.Answered(reply.IntervalMs, reply.HomesMark);
         _confirmed = (new Epoch(reply.Epoch), new LogIndex(reply.Applied));
-        var grants = reply.Leases.Where(_ => reply.Epoch == _orders.Epoch.Value).ToLookup(grant => InstanceId.Of(grant.Component, grant.Ordinal));
-        foreach (var facts in _instances.Values.Where(facts => facts.Order is not null).ToList())
+        var grants = reply.Leases.Where(_ => reply.Epoch == _assignments.Epoch.Value).ToLookup(grant => InstanceId.FromNumber(grant.Component, grant.Ordinal));
+        foreach (var runtime in _instances.Values.Where(runtime => runtime.Assignment is not null).ToList())
         {
             // All parts run under the lease of their instance.
-            foreach (var grant in grants[facts.Instance.Whole].Where(grant => grant.Generation == facts.Order!.Generation))
+            foreach (var grant in grants[runtime.Instance.Parent].Where(grant => grant.Generation == runtime.Assignment!.Generation))
             {
-                _instances[facts.Instance] = facts with { Lease = Later(facts.Lease, new LeaseFacts(Mark(facts.Order!), sentAtMs + grant.TtlMs, grant.TtlMs)) };
+                _instances[runtime.Instance] = runtime with { Lease = LaterLease(runtime.Lease, new GrantedLease(StampOf(runtime.Assignment!), sentAtMs + grant.TtlMs, grant.TtlMs)) };
             }
         }
     }
 
-    private static LeaseFacts Later(LeaseFacts? held, LeaseFacts granted) =>
-        held is not null && held.Mark == granted.Mark && held.EndBootMs > granted.EndBootMs ? held : granted;
+    private static GrantedLease LaterLease(GrantedLease? current, GrantedLease granted) =>
+        current is not null && current.Stamp == granted.Stamp && current.EndBootMs > granted.EndBootMs ? current : granted;
 }

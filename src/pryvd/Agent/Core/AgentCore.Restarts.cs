@@ -12,34 +12,34 @@ public sealed partial class AgentCore
     /// <summary>
     /// When an instance restarts for a configuration change, a part that does not use the changed values keeps running.
     /// </summary>
-    private void LeaveAlone(InstanceFacts facts)
+    private void SkipUnneededRestart(InstanceRuntime runtime)
     {
-        if (facts is { Order: { Wanted: true, RestartsChanged: true } order, Configuration: not null, IsOutdated: false } && (facts.Current ?? facts.LastEnd) is { } run && !facts.Asked.Contains(run.Run)
-            && facts.IsOfOrder(run) && run.SpecVersion == order.RunVersion && !facts.Obeys(run))
+        if (runtime is { Assignment: { Wanted: true, RestartsChanged: true } assignment, Configuration: not null, NeedsRestart: false } && (runtime.Current ?? runtime.LastEnd) is { } run && !runtime.StopRequested.Contains(run.Run)
+            && runtime.BelongsToAssignment(run) && run.SpecVersion == assignment.RunVersion && !runtime.IsUpToDate(run))
         {
-            Know(facts.Instance, facts.Known.SetItem(Configuration.OfRestart, InstanceFacts.RestartMark(order)));
+            SetNotifiedHashes(runtime.Instance, runtime.NotifiedHashes.SetItem(Configuration.SkippedRestartKey, InstanceRuntime.RestartKey(assignment)));
         }
     }
 
-    private void CountRestart(InstanceFacts facts)
+    private void CountRestart(InstanceRuntime runtime)
     {
-        if (facts is not { Order: { } order, LastEnd: { } last } || last.Run == facts.Counted)
+        if (runtime is not { Assignment: { } assignment, LastEnd: { } last } || last.Run == runtime.LastCountedRun)
         {
             return;
         }
 
-        _instances[facts.Instance] = facts with { Counted = last.Run };
-        if (WasUnasked(facts, last, order))
+        _instances[runtime.Instance] = runtime with { LastCountedRun = last.Run };
+        if (WasUnexpectedExit(runtime, last, assignment))
         {
-            _effects.Add(new AgentEffect.CountRestart(facts.Instance, last.Run, LocalDiff.EndText(facts)));
+            _effects.Add(new AgentEffect.CountRestart(runtime.Instance, last.Run, LocalDiff.DescribeLastExit(runtime)));
         }
     }
 
-    private static bool WasUnasked(InstanceFacts facts, DriverInstance last, Assignment order) => last.End!.Cause switch
+    private static bool WasUnexpectedExit(InstanceRuntime runtime, DriverInstance last, Assignment assignment) => last.End!.Cause switch
     {
         RunEndCause.NotStarted => false,
-        RunEndCause.Stopped => facts.Unwell?.Run == last.Run,
-        RunEndCause.Exited => last.End.ExitCode != 0 || !RunOnce.IsOf(order.Spec),
+        RunEndCause.Stopped => runtime.StoppedUnhealthy?.Run == last.Run,
+        RunEndCause.Exited => last.End.ExitCode != 0 || !RunOnce.AppliesTo(assignment.Spec),
         _ => true,
     };
 }

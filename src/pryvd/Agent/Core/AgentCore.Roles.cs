@@ -10,78 +10,78 @@ public sealed partial class AgentCore
     /// A follower gets a practically unlimited lease, because the guard can shorten a lease but cannot add one to a run. This
     /// lets a follower become the primary without a restart.
     /// </summary>
-    private const long EndlessMs = 10L * 365 * 24 * 3_600 * 1_000;
+    private const long UnlimitedLeaseMs = 10L * 365 * 24 * 3_600 * 1_000;
 
-    private long? LeaseEndOf(InstanceFacts facts, Assignment order)
+    private long? LeaseEndOf(InstanceRuntime runtime, Assignment assignment)
     {
-        if (order.IsLeased)
+        if (assignment.IsLeased)
         {
-            return facts.Lease!.EndBootMs;
+            return runtime.Lease!.EndBootMs;
         }
 
-        return order.Spec.IsLeased ? _nowMs + EndlessMs : null;
+        return assignment.Spec.IsLeased ? _nowMs + UnlimitedLeaseMs : null;
     }
 
     /// <summary>
     /// Returns the configuration hashes that a new run starts with. If there is no primary, a follower keeps its previous role
     /// and data.
     /// </summary>
-    private static ImmutableSortedDictionary<string, string> MarksOf(InstanceFacts facts)
+    private static ImmutableSortedDictionary<string, string> StartHashesOf(InstanceRuntime runtime)
     {
-        var marks = facts.Configuration!.Marks;
-        return marks.GetValueOrDefault(Configuration.OfRole) == "" && facts.Known.TryGetValue(Configuration.OfRole, out var known) ? marks.SetItem(Configuration.OfRole, known) : marks;
+        var hashes = runtime.Configuration!.ContentHashes;
+        return hashes.GetValueOrDefault(Configuration.RoleKey) == "" && runtime.NotifiedHashes.TryGetValue(Configuration.RoleKey, out var known) ? hashes.SetItem(Configuration.RoleKey, known) : hashes;
     }
 
-    private void Follow(InstanceFacts facts)
+    private void Follow(InstanceRuntime runtime)
     {
-        var mark = facts.Configuration!.Role!.Mark;
-        _instances[facts.Instance] = facts with { Taking = mark };
-        _effects.Add(new AgentEffect.Follow(facts.Order!, mark));
+        var roleKey = runtime.Configuration!.Role!.Fingerprint;
+        _instances[runtime.Instance] = runtime with { PendingRole = roleKey };
+        _effects.Add(new AgentEffect.Follow(runtime.Assignment!, roleKey));
     }
 
-    private void ChangeRole(InstanceFacts facts)
+    private void ChangeRole(InstanceRuntime runtime)
     {
-        var (mark, end) = (facts.Configuration!.Role!.Mark, LeaseEndOf(facts, facts.Order!)!.Value);
+        var (roleKey, end) = (runtime.Configuration!.Role!.Fingerprint, LeaseEndOf(runtime, runtime.Assignment!)!.Value);
 
         // From now on the lease is renewed like any other.
-        _instances[facts.Instance] = facts.WithAlive(facts.Current! with { LeaseEndBootMs = end }) with { Taking = mark };
-        _effects.Add(new AgentEffect.ChangeRole(facts.Current!, facts.Order!, mark, end));
+        _instances[runtime.Instance] = runtime.WithAlive(runtime.Current! with { LeaseEndBootMs = end }) with { PendingRole = roleKey };
+        _effects.Add(new AgentEffect.ChangeRole(runtime.Current!, runtime.Assignment!, roleKey, end));
     }
 
     private void OnRoleTaken(AgentEvent.RoleTaken taken)
     {
-        var facts = Facts(taken.Instance);
-        _instances[taken.Instance] = facts = facts with { Taking = facts.Taking == taken.Mark ? null : facts.Taking };
-        if (taken.Problem is { } problem)
+        var runtime = RuntimeOf(taken.Instance);
+        _instances[taken.Instance] = runtime = runtime with { PendingRole = runtime.PendingRole == taken.RoleKey ? null : runtime.PendingRole };
+        if (taken.Error is { } error)
         {
-            Say(true, $"{taken.Instance}: {problem}");
+            Log(true, $"{taken.Instance}: {error}");
         }
 
         if (taken.Run is not { } run)
         {
-            _instances[taken.Instance] = taken.Problem is null
-                ? facts with { Followed = taken.Mark, Trouble = null }
-                : facts with { Trouble = Later(facts, taken.Problem) };
+            _instances[taken.Instance] = taken.Error is null
+                ? runtime with { SyncedRole = taken.RoleKey, StartFailure = null }
+                : runtime with { StartFailure = NextFailure(runtime, taken.Error) };
         }
-        else if (facts.Current?.Run == run)
+        else if (runtime.Current?.Run == run)
         {
             // The checks are restarted, because their environment includes the role.
-            _instances[taken.Instance] = facts = taken.Problem is null ? Unwatched(facts) : facts with { Unfit = run };
-            Know(taken.Instance, taken.Problem is null ? facts.Known.SetItem(Configuration.OfRole, taken.Mark) : facts.Known);
+            _instances[taken.Instance] = runtime = taken.Error is null ? StopChecks(runtime) : runtime with { RoleChangeFailedRun = run };
+            SetNotifiedHashes(taken.Instance, taken.Error is null ? runtime.NotifiedHashes.SetItem(Configuration.RoleKey, taken.RoleKey) : runtime.NotifiedHashes);
         }
     }
 
-    private StartTrouble Later(InstanceFacts facts, string reason)
+    private FailedAttempt NextFailure(InstanceRuntime runtime, string reason)
     {
-        var failures = (facts.Trouble?.Failures ?? 0) + 1;
-        return new StartTrouble(Clip(reason), failures, _nowMs + Backoff.Delay(failures, facts.Order?.Spec.Restart.FirstDelayMs ?? 1_000, facts.Order?.Spec.Restart.LastDelayMs ?? 30_000));
+        var failures = (runtime.StartFailure?.Failures ?? 0) + 1;
+        return new FailedAttempt(Clip(reason), failures, _nowMs + Backoff.Delay(failures, runtime.Assignment?.Spec.Restart.FirstDelayMs ?? 1_000, runtime.Assignment?.Spec.Restart.LastDelayMs ?? 30_000));
     }
 
     private void OnPositionRead(AgentEvent.PositionRead read)
     {
-        if (_instances.TryGetValue(read.Instance, out var facts))
+        if (_instances.TryGetValue(read.Instance, out var runtime))
         {
-            _instances[read.Instance] = facts with { Position = read.Position };
+            _instances[read.Instance] = runtime with { Position = read.Position };
             _reporting = _reporting with { IsUrgent = _reporting.IsUrgent || read.IsAwaited };
         }
     }

@@ -7,52 +7,52 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     private const int RunsReserved = 64;
-    private const int ShortenAgainMs = 2_000;
+    private const int ShortenRetryMs = 2_000;
 
     /// <summary>
     /// How long an instance with routes keeps running after the cluster learns that it will stop, so that proxies send requests
     /// elsewhere first.
     /// </summary>
-    private const int RoutesFollowMs = 1_000;
+    private const int DrainDelayMs = 1_000;
 
     /// <summary>Exceeding this limit means that two rules contradict each other.</summary>
-    private const int MostStepsAtOnce = 8;
+    private const int MaxStepsPerPass = 8;
 
-    private void Settle()
+    private void Reconcile()
     {
-        if (ReferenceEquals(_orders, Orders.None))
+        if (ReferenceEquals(_assignments, NodeAssignments.None))
         {
             return;
         }
 
-        _hasPartTurned = false;
-        _parts = _instances.Keys.ToLookup(id => id.Whole);
+        _hasPartChanged = false;
+        _parts = _instances.Keys.ToLookup(id => id.Parent);
         foreach (var instance in _instances.Keys.ToList())
         {
             var steps = 0;
-            LeaveAlone(Facts(instance));
-            LimitRelease(Facts(instance));
-            while (_instances.TryGetValue(instance, out var facts) && TryAdvance(facts))
+            SkipUnneededRestart(RuntimeOf(instance));
+            EnforceReleaseTimeout(RuntimeOf(instance));
+            while (_instances.TryGetValue(instance, out var runtime) && TryAdvance(runtime))
             {
-                if (++steps > MostStepsAtOnce)
+                if (++steps > MaxStepsPerPass)
                 {
                     throw new InvariantException($"{instance}: the agent's reconciliation does not converge");
                 }
             }
 
-            if (_instances.TryGetValue(instance, out var settled))
+            if (_instances.TryGetValue(instance, out var reconciled))
             {
-                Renew(settled);
-                Shorten(Facts(instance));
-                KeepStop(Facts(instance));
-                Watch(Facts(instance));
-                Tell(Facts(instance));
-                CountRestart(Facts(instance));
-                ForgetOld(Facts(instance));
+                RenewLease(reconciled);
+                ShortenLease(RuntimeOf(instance));
+                SyncStopPolicy(RuntimeOf(instance));
+                StartChecks(RuntimeOf(instance));
+                NotifyReload(RuntimeOf(instance));
+                CountRestart(RuntimeOf(instance));
+                ForgetOldRuns(RuntimeOf(instance));
             }
         }
 
-        if (_hasPartTurned)
+        if (_hasPartChanged)
         {
             // Another part that was processed earlier in this pass may be waiting for this change.
             Wake(_nowMs);
@@ -62,124 +62,124 @@ public sealed partial class AgentCore
     /// <summary>
     /// If a step throws unexpectedly, the instance is left unchanged and reports the error. It is retried like a failed start.
     /// </summary>
-    private bool TryAdvance(InstanceFacts facts)
+    private bool TryAdvance(InstanceRuntime runtime)
     {
         var memory = _memory;
         try
         {
-            return Advance(facts);
+            return Advance(runtime);
         }
         catch (Exception failure) when (failure is not InvariantException)
         {
             _memory = memory;
-            _instances[facts.Instance] = facts with { Trouble = Later(facts, $"internal error in pryvd: {failure.Message}") };
-            _effects.Add(new AgentEffect.Fault(facts.Instance, failure));
-            Wake(_nowMs + RelistMs);
+            _instances[runtime.Instance] = runtime with { StartFailure = NextFailure(runtime, $"internal error in pryvd: {failure.Message}") };
+            _effects.Add(new AgentEffect.Fault(runtime.Instance, failure));
+            Wake(_nowMs + ListRetryMs);
             return false;
         }
     }
 
     /// <summary>Takes the next step for an instance. Returns false if there is none.</summary>
-    private bool Advance(InstanceFacts facts)
+    private bool Advance(InstanceRuntime runtime)
     {
         var step = _stopsAtMs is { } stopsAt
-            ? MachineEnd.StepOf(facts, stopsAt, _nowMs)
-            : LocalDiff.Of(facts, VersionOf(facts), facts.Order is { } order ? Mark(order) : OrderMark.None, _nowMs);
+            ? ShutdownSteps.StepOf(runtime, stopsAt, _nowMs)
+            : LocalDiff.NextStep(runtime, VersionOf(runtime), runtime.Assignment is { } assignment ? StampOf(assignment) : AssignmentStamp.None, _nowMs);
         step = step.Action switch
         {
-            LocalAction.Start => AwaitedDisk(facts) ?? AwaitedParts(facts) ?? step,
-            LocalAction.None when HasLostNetwork(facts) => LostNetwork(facts),
-            LocalAction.None when IsToStartAgain(facts) => LocalStep.Say(InstanceState.Starting, LocalDiff.FormerEnds) with { Action = LocalAction.Stop, Run = facts.Again!.Value },
+            LocalAction.Start => AwaitedDisk(runtime) ?? WaitForParts(runtime) ?? step,
+            LocalAction.None when HasLostNetwork(runtime) => RestartForLostNetwork(runtime),
+            LocalAction.None when IsRestartRequested(runtime) => LocalStep.Status(InstanceState.Starting, LocalDiff.PreviousRunStopping) with { Action = LocalAction.Stop, Run = runtime.RunToRestart!.Value },
             _ => step,
         };
-        Note(facts, step);
+        UpdateStatus(runtime, step);
         if (step.WakeAtMs is { } wake)
         {
             Wake(wake);
         }
 
-        facts = Facts(facts.Instance);
-        if (step.Action != LocalAction.Stop && facts.Leaving is not null)
+        runtime = RuntimeOf(runtime.Instance);
+        if (step.Action != LocalAction.Stop && runtime.Draining is not null)
         {
-            _instances[facts.Instance] = facts = facts with { Leaving = null };
+            _instances[runtime.Instance] = runtime = runtime with { Draining = null };
         }
 
         switch (step.Action)
         {
-            case LocalAction.MakeFolder:
-                _instances[facts.Instance] = facts with { Folder = facts.Folder with { Stage = FolderStage.Making } };
-                _effects.Add(new AgentEffect.MakeFolder(IsHomeMade(facts.Order!) ? facts.Order! with { HomeMade = true } : facts.Order!));
+            case LocalAction.CreateFolder:
+                _instances[runtime.Instance] = runtime with { Folder = runtime.Folder with { Stage = FolderStage.Creating } };
+                _effects.Add(new AgentEffect.CreateFolder(IsHomeMade(runtime.Assignment!) ? runtime.Assignment! with { HomeMade = true } : runtime.Assignment!));
                 return true;
-            case LocalAction.MakeVersion:
-                Version(facts.Version!, v => v.Begun());
-                _effects.Add(new AgentEffect.MakeVersion(facts.Version!, facts.Order!.Spec, facts.Configuration!));
+            case LocalAction.InstallVersion:
+                UpdateVersion(runtime.Version!, v => v.Started());
+                _effects.Add(new AgentEffect.InstallVersion(runtime.Version!, runtime.Assignment!.Spec, runtime.Configuration!));
                 return true;
             case LocalAction.Start when _isListing:
                 return false;
             case LocalAction.Start:
-                Start(facts, facts.Order!);
+                Start(runtime, runtime.Assignment!);
                 return true;
-            case LocalAction.Stop when IsStillNeeded(facts, step.Run) || IsStillSentTo(facts, step.Run):
+            case LocalAction.Stop when IsStillNeeded(runtime, step.Run) || IsDraining(runtime, step.Run):
                 return false;
             case LocalAction.Stop:
-                Stop(facts, step.Run);
+                Stop(runtime, step.Run);
                 return true;
             case LocalAction.Verify:
-                _instances[facts.Instance] = facts with { Verifying = facts.Current!.Run };
-                _effects.Add(new AgentEffect.Verify(facts.Current, facts.Order!, facts.Configuration!));
+                _instances[runtime.Instance] = runtime with { Verifying = runtime.Current!.Run };
+                _effects.Add(new AgentEffect.Verify(runtime.Current, runtime.Assignment!, runtime.Configuration!));
                 return true;
-            case LocalAction.DeleteFormerUsers:
-                _instances[facts.Instance] = facts with { Deleting = facts.Current!.Run };
-                _effects.Add(new AgentEffect.DeleteFormerUsers(facts.Current, facts.Order!));
+            case LocalAction.DeleteRemovedUsers:
+                _instances[runtime.Instance] = runtime with { Deleting = runtime.Current!.Run };
+                _effects.Add(new AgentEffect.DeleteRemovedUsers(runtime.Current, runtime.Assignment!));
                 return true;
             case LocalAction.Thaw:
-                Thaw(facts);
+                Thaw(runtime);
                 return true;
             case LocalAction.Follow:
-                Follow(facts);
+                Follow(runtime);
                 return true;
             case LocalAction.ChangeRole:
-                ChangeRole(facts);
+                ChangeRole(runtime);
                 return true;
             case LocalAction.CleanUp:
-                CleanUp(facts);
+                CleanUp(runtime);
                 return false;
             default:
                 return false;
         }
     }
 
-    private void Note(InstanceFacts facts, LocalStep step)
+    private void UpdateStatus(InstanceRuntime runtime, LocalStep step)
     {
-        if (facts.Order is not { } order)
+        if (runtime.Assignment is not { } assignment)
         {
             return;
         }
 
-        var run = facts.Current is { } current && !facts.Asked.Contains(current.Run) ? current : null;
+        var run = runtime.Current is { } current && !runtime.StopRequested.Contains(current.Run) ? current : null;
 
         // "Done" describes one run and must not be carried over to a later one.
-        var former = facts.Status is { } said && said.Generation == order.Generation && said is { State: not InstanceState.GaveUp, Note: not StatusNote.Done } ? said : null;
+        var previous = runtime.Status is { } reported && reported.Generation == assignment.Generation && reported is { State: not InstanceState.GaveUp, Note: not StatusReason.Done } ? reported : null;
         var status = new LocalStatus(
-            order.Generation,
-            run?.SpecVersion ?? order.RunVersion,
-            run is null || facts.Obeys(run) ? order.Restart : run.Restart,
-            step.State ?? former?.State ?? InstanceState.Pending,
-            step.State is null ? former?.Detail ?? "" : Clip(step.Detail),
-            IsHomeMade(order))
+            assignment.Generation,
+            run?.SpecVersion ?? assignment.RunVersion,
+            run is null || runtime.IsUpToDate(run) ? assignment.Restart : run.Restart,
+            step.State ?? previous?.State ?? InstanceState.Pending,
+            step.State is null ? previous?.Detail ?? "" : Clip(step.Detail),
+            IsHomeMade(assignment))
         {
-            Note = step.State is null ? former?.Note ?? StatusNote.None : step.Note,
+            Note = step.State is null ? previous?.Note ?? StatusReason.None : step.Note,
         };
-        if (status.IsTurnFrom(facts.Status))
+        if (status.IsTransitionFrom(runtime.Status))
         {
             _reporting = _reporting with { IsUrgent = true };
-            _hasPartTurned |= order.Whole is not null || order.IsRelease;
+            _hasPartChanged |= assignment.Parent is not null || assignment.IsRelease;
         }
 
-        _instances[facts.Instance] = facts with { Status = status };
+        _instances[runtime.Instance] = runtime with { Status = status };
     }
 
-    private void Start(InstanceFacts facts, Assignment order)
+    private void Start(InstanceRuntime runtime, Assignment assignment)
     {
         var run = _nextRun++;
         if (_nextRun > _memory.RunsBelow)
@@ -187,34 +187,34 @@ public sealed partial class AgentCore
             _memory = _memory with { RunsBelow = _nextRun + RunsReserved };
         }
 
-        if (_memory.Obeyed[facts.Instance] is { Former: not null } obeyed)
+        if (_memory.Accepted[runtime.Instance] is { PreviousLease: not null } accepted)
         {
-            _memory = _memory with { Obeyed = _memory.Obeyed.SetItem(facts.Instance, obeyed with { Former = null }) };
+            _memory = _memory with { Accepted = _memory.Accepted.SetItem(runtime.Instance, accepted with { PreviousLease = null }) };
         }
 
-        _instances[facts.Instance] = facts with { Starting = run, Former = null, Followed = null, CheckProblem = "", Telling = null, TellProblem = "", Folder = facts.Folder with { LookAtMs = 0 }, LeaseAskedMs = Math.Max(facts.LeaseAskedMs, facts.Lease?.EndBootMs ?? 0) };
-        Know(facts.Instance, MarksOf(facts));
-        _effects.Add(new AgentEffect.Start(StartOrders.Of(order, _self, _orders.Epoch, facts.Configuration!, run, LeaseEndOf(facts, order))));
+        _instances[runtime.Instance] = runtime with { Starting = run, PreviousLease = null, SyncedRole = null, CheckError = "", ReloadingRun = null, ReloadError = "", Folder = runtime.Folder with { RecheckAtMs = 0 }, RequestedLeaseEndMs = Math.Max(runtime.RequestedLeaseEndMs, runtime.Lease?.EndBootMs ?? 0) };
+        SetNotifiedHashes(runtime.Instance, StartHashesOf(runtime));
+        _effects.Add(new AgentEffect.Start(StartRequestBuilder.Create(assignment, _self, _assignments.Epoch, runtime.Configuration!, run, LeaseEndOf(runtime, assignment))));
     }
 
-    private bool IsStillSentTo(InstanceFacts facts, long run)
+    private bool IsDraining(InstanceRuntime runtime, long run)
     {
-        if (_stopsAtMs is not null || IsUnwell(facts, run) || facts is not { Order.Spec.Routes.Count: > 0, Alive.Count: 1 } || HasEndedWrites(facts.Order) || HasOtherStopped(facts))
+        if (_stopsAtMs is not null || IsUnhealthy(runtime, run) || runtime is not { Assignment.Spec.Routes.Count: > 0, Alive.Count: 1 } || HasStoppedWrites(runtime.Assignment) || HasSiblingStopped(runtime))
         {
             return false;
         }
 
-        if (facts.Leaving?.Run != run)
+        if (runtime.Draining?.Run != run)
         {
-            if (facts.Recorded is not { State: InstanceState.Healthy })
+            if (runtime.Recorded is not { State: InstanceState.Healthy })
             {
                 return false;
             }
 
-            _instances[facts.Instance] = facts = facts with { Leaving = (run, _nowMs) };
+            _instances[runtime.Instance] = runtime = runtime with { Draining = (run, _nowMs) };
         }
 
-        var until = facts.Leaving!.Value.SinceMs + RoutesFollowMs;
+        var until = runtime.Draining!.Value.SinceMs + DrainDelayMs;
         Wake(until);
         return _nowMs < until;
     }
@@ -223,58 +223,58 @@ public sealed partial class AgentCore
     /// A job that stops an instance first runs a hook that stops its writes. Clients then wait for the next start, so there is
     /// nothing to drain.
     /// </summary>
-    private static bool HasEndedWrites(Assignment order) => !order.Wanted && (order.Whole ?? order).Spec.Hooks is var hooks && (hooks.ContainsKey(HookNames.Freeze) || hooks.ContainsKey(HookNames.Demote));
+    private static bool HasStoppedWrites(Assignment assignment) => !assignment.Wanted && (assignment.Parent ?? assignment).Spec.Hooks is var hooks && (hooks.ContainsKey(HookNames.Freeze) || hooks.ContainsKey(HookNames.Demote));
 
-    private void Stop(InstanceFacts facts, long run)
+    private void Stop(InstanceRuntime runtime, long run)
     {
-        _instances[facts.Instance] = Unwatched(facts) with { Asked = facts.Asked.Add(run), Unwell = IsUnwell(facts, run) ? facts.Health : facts.Unwell };
-        _effects.Add(new AgentEffect.Stop(facts.Instance, run, StopOf(facts)));
-        Say(false, $"{facts.Instance}: stopping run {run}: {WhyStopped(facts, run)}.");
+        _instances[runtime.Instance] = StopChecks(runtime) with { StopRequested = runtime.StopRequested.Add(run), StoppedUnhealthy = IsUnhealthy(runtime, run) ? runtime.Health : runtime.StoppedUnhealthy };
+        _effects.Add(new AgentEffect.Stop(runtime.Instance, run, StopOf(runtime)));
+        Log(false, $"{runtime.Instance}: stopping run {run}: {StopReason(runtime, run)}.");
     }
 
-    private StopPolicy StopOf(InstanceFacts facts) => facts.Order?.Spec.Stop ?? _memory.Obeyed.GetValueOrDefault(facts.Instance)?.Stop ?? StopPolicy.Default;
+    private StopPolicy StopOf(InstanceRuntime runtime) => runtime.Assignment?.Spec.Stop ?? _memory.Accepted.GetValueOrDefault(runtime.Instance)?.Stop ?? StopPolicy.Default;
 
     /// <summary>
     /// Whether the run matches its assignment but failed its checks. That is the only reason to stop such a run.
     /// </summary>
-    private bool IsUnwell(InstanceFacts facts, long run) => _stopsAtMs is null && facts is { Order.Wanted: true, Current: { } current, Health: { } health }
-        && current.Run == run && health.Run == run && facts.Obeys(current);
+    private bool IsUnhealthy(InstanceRuntime runtime, long run) => _stopsAtMs is null && runtime is { Assignment.Wanted: true, Current: { } current, Health: { } health }
+        && current.Run == run && health.Run == run && runtime.IsUpToDate(current);
 
-    private string WhyStopped(InstanceFacts facts, long run) => facts switch
+    private string StopReason(InstanceRuntime runtime, long run) => runtime switch
     {
-        _ when _stopsAtMs is not null => MachineEnd.Reason,
-        _ when IsUnwell(facts, run) => $"its checks failed: {facts.Health!.Detail}",
-        { Order: null } => "it is no longer assigned to this node",
-        { Order.Wanted: false } => "it should not run",
+        _ when _stopsAtMs is not null => ShutdownSteps.Reason,
+        _ when IsUnhealthy(runtime, run) => $"its checks failed: {runtime.Health!.Detail}",
+        { Assignment: null } => "it is no longer assigned to this node",
+        { Assignment.Wanted: false } => "it should not run",
         { Current: { } current } when current.Run != run => "a newer run exists",
-        _ when HasLostNetwork(facts) => $"it uses the network of {facts.Order.Spec.Network}, which restarted",
-        _ when facts.Again == run => "a restart of only this part was requested",
-        { Current: { } current } when !facts.IsOfOrder(current) => "it was assigned to this node again",
-        { Order.Role: not InstanceRole.Alone, Current: { } current } when facts.Obeys(current) => "its role changed",
-        { Current: { } current } when current.SpecVersion != facts.Order!.RunVersion => $"version {facts.Order.RunVersion} replaces it",
+        _ when HasLostNetwork(runtime) => $"it uses the network of {runtime.Assignment.Spec.Network}, which restarted",
+        _ when runtime.RunToRestart == run => "a restart of only this part was requested",
+        { Current: { } current } when !runtime.BelongsToAssignment(current) => "it was assigned to this node again",
+        { Assignment.Role: not InstanceRole.Alone, Current: { } current } when runtime.IsUpToDate(current) => "its role changed",
+        { Current: { } current } when current.SpecVersion != runtime.Assignment!.RunVersion => $"version {runtime.Assignment.RunVersion} replaces it",
         _ => "a restart was requested",
     };
 
-    private void CleanUp(InstanceFacts facts)
+    private void CleanUp(InstanceRuntime runtime)
     {
-        _effects.AddRange(facts.Kept.Select(run => new AgentEffect.Forget(facts.Instance, run)));
-        _instances.Remove(facts.Instance);
-        _effects.Add(new AgentEffect.CleanUp(facts.Instance, IsLast: !Others(facts).Any()));
-        _memory = _memory with { Obeyed = _memory.Obeyed.Remove(facts.Instance) };
+        _effects.AddRange(runtime.RetainedExits.Select(run => new AgentEffect.Forget(runtime.Instance, run)));
+        _instances.Remove(runtime.Instance);
+        _effects.Add(new AgentEffect.CleanUp(runtime.Instance, IsLast: !Siblings(runtime).Any()));
+        _memory = _memory with { Accepted = _memory.Accepted.Remove(runtime.Instance) };
     }
 
     /// <summary>Passes the leader's latest lease grant to the driver. This only ever extends a lease.</summary>
-    private void Renew(InstanceFacts facts)
+    private void RenewLease(InstanceRuntime runtime)
     {
-        if (facts is not { Order: { IsLeased: true } order, Lease: { } lease } || lease.Mark != Mark(order))
+        if (runtime is not { Assignment: { IsLeased: true } assignment, Lease: { } lease } || lease.Stamp != StampOf(assignment))
         {
             return;
         }
 
-        foreach (var run in facts.Alive.Where(r => facts.IsOfOrder(r) && (r.LeaseEndBootMs ?? 0) < lease.EndBootMs))
+        foreach (var run in runtime.Alive.Where(r => runtime.BelongsToAssignment(r) && (r.LeaseEndBootMs ?? 0) < lease.EndBootMs))
         {
-            _effects.Add(new AgentEffect.SetLease(facts.Instance, run.Run, lease.EndBootMs));
-            Change(facts.Instance, f => f.WithAlive(run with { LeaseEndBootMs = lease.EndBootMs }) with { LeaseAskedMs = Math.Max(f.LeaseAskedMs, lease.EndBootMs) });
+            _effects.Add(new AgentEffect.SetLease(runtime.Instance, run.Run, lease.EndBootMs));
+            Change(runtime.Instance, f => f.WithAlive(run with { LeaseEndBootMs = lease.EndBootMs }) with { RequestedLeaseEndMs = Math.Max(f.RequestedLeaseEndMs, lease.EndBootMs) });
         }
     }
 
@@ -282,72 +282,72 @@ public sealed partial class AgentCore
     /// A run adopted after a planned stop still has the extended lease. Until the lease is shortened, no other node can take the
     /// instance over, even if this node dies.
     /// </summary>
-    private void Shorten(InstanceFacts facts)
+    private void ShortenLease(InstanceRuntime runtime)
     {
-        if (facts is not { Order: { IsLeased: true } order, Lease: { } lease } || lease.Mark != Mark(order))
+        if (runtime is not { Assignment: { IsLeased: true } assignment, Lease: { } lease } || lease.Stamp != StampOf(assignment))
         {
             return;
         }
 
-        var isLong = facts.Alive.Where(r => facts.IsOfOrder(r) && r.LeaseEndBootMs > lease.EndBootMs + lease.TtlMs).ToList();
-        if (isLong.Count == 0 || _reporting.IsStopping || !lease.IsFreshFor(Mark(order), _nowMs) || _nowMs < facts.ShortenedAtMs + ShortenAgainMs)
+        var longLeased = runtime.Alive.Where(r => runtime.BelongsToAssignment(r) && r.LeaseEndBootMs > lease.EndBootMs + lease.TtlMs).ToList();
+        if (longLeased.Count == 0 || _reporting.IsStopping || !lease.IsFreshFor(StampOf(assignment), _nowMs) || _nowMs < runtime.ShortenedAtMs + ShortenRetryMs)
         {
             return;
         }
 
-        _effects.AddRange(isLong.Select(run => new AgentEffect.ShortenLease(facts.Instance, run.Run, lease.EndBootMs)));
-        Change(facts.Instance, f => f with { ShortenedAtMs = _nowMs });
-        _listAtMs = Math.Min(_listAtMs, _nowMs + RelistMs);
+        _effects.AddRange(longLeased.Select(run => new AgentEffect.ShortenLease(runtime.Instance, run.Run, lease.EndBootMs)));
+        Change(runtime.Instance, f => f with { ShortenedAtMs = _nowMs });
+        _listAtMs = Math.Min(_listAtMs, _nowMs + ListRetryMs);
     }
 
-    private void Watch(InstanceFacts facts)
+    private void StartChecks(InstanceRuntime runtime)
     {
-        if (facts is { Order: { } order, Current: { IsStarting: false } run } && facts.Watched != run.Run && !facts.Asked.Contains(run.Run) && facts.IsOfOrder(run)
-            && (facts.Configuration is not null || order.Spec.Checks.All(check => check.Kind != CheckKind.Command)))
+        if (runtime is { Assignment: { } assignment, Current: { IsStarting: false } run } && runtime.Watched != run.Run && !runtime.StopRequested.Contains(run.Run) && runtime.BelongsToAssignment(run)
+            && (runtime.Configuration is not null || assignment.Spec.Checks.All(check => check.Kind != CheckKind.Command)))
         {
-            _effects.Add(new AgentEffect.Watch(run, order, facts.Configuration ?? Configuration.None));
-            _instances[facts.Instance] = facts with { Watched = run.Run };
+            _effects.Add(new AgentEffect.Watch(run, assignment, runtime.Configuration ?? Configuration.None));
+            _instances[runtime.Instance] = runtime with { Watched = run.Run };
         }
     }
 
-    private InstanceFacts Unwatched(InstanceFacts facts)
+    private InstanceRuntime StopChecks(InstanceRuntime runtime)
     {
-        if (facts.Watched is { } run)
+        if (runtime.Watched is { } run)
         {
-            _effects.Add(new AgentEffect.Unwatch(facts.Instance, run));
+            _effects.Add(new AgentEffect.Unwatch(runtime.Instance, run));
         }
 
-        return facts with { Watched = null };
+        return runtime with { Watched = null };
     }
 
     /// <summary>
     /// The driver keeps the record of the last exit until a newer run exists, so that a restarted daemon can find it.
     /// </summary>
-    private void ForgetOld(InstanceFacts facts)
+    private void ForgetOldRuns(InstanceRuntime runtime)
     {
-        var old = facts.Current is null ? [.. facts.Kept.Where(r => r != facts.LastEnd?.Run)] : facts.Kept;
+        var old = runtime.Current is null ? [.. runtime.RetainedExits.Where(r => r != runtime.LastEnd?.Run)] : runtime.RetainedExits;
         if (old.Count > 0)
         {
-            _effects.AddRange(old.Select(run => new AgentEffect.Forget(facts.Instance, run)));
-            _instances[facts.Instance] = facts with { Kept = facts.Kept.RemoveRange(old) };
+            _effects.AddRange(old.Select(run => new AgentEffect.Forget(runtime.Instance, run)));
+            _instances[runtime.Instance] = runtime with { RetainedExits = runtime.RetainedExits.RemoveRange(old) };
         }
     }
 
     private void KeepVersions()
     {
-        if (ReferenceEquals(_orders, Orders.None))
+        if (ReferenceEquals(_assignments, NodeAssignments.None))
         {
             return;
         }
 
         var needed = _instances.Values.Select(f => f.Version).OfType<VersionKey>().Distinct().ToList();
         var running = _instances.Values.SelectMany(f => f.Alive).Select(r => (r.Instance.Component, r.SpecVersion)).Distinct().ToList();
-        IReadOnlyList<object> kept = [.. needed, .. running.Cast<object>()];
-        if (!kept.SequenceEqual(_kept))
+        IReadOnlyList<object> needs = [.. needed, .. running.Cast<object>()];
+        if (!needs.SequenceEqual(_neededVersions))
         {
-            _kept = kept;
+            _neededVersions = needs;
             _effects.Add(new AgentEffect.KeepVersions(needed, running));
-            foreach (var unneeded in _versions.Where(v => !needed.Contains(v.Key) && !v.Value.IsUnderWay).ToList())
+            foreach (var unneeded in _versions.Where(v => !needed.Contains(v.Key) && !v.Value.IsInProgress).ToList())
             {
                 _versions.Remove(unneeded.Key);
             }
@@ -359,20 +359,20 @@ public sealed partial class AgentCore
         if (_nowMs >= _reporting.DueAtMs)
         {
             _reporting = _reporting.Sent(_nowMs);
-            _effects.Add(new AgentEffect.Report(_reporting.Message(_self, _measure, _orders, _isListed, WholeFacts.Of(_instances.Values)), _reporting.PatienceMs));
+            _effects.Add(new AgentEffect.Report(_reporting.Message(_self, _measure, _assignments, _isListed, PartAggregator.Aggregate(_instances.Values)), _reporting.TimeoutMs));
         }
 
         Wake(_reporting.DueAtMs);
     }
 
     /// <summary>Returns the effects of this step. Persisting the memory comes first.</summary>
-    private List<AgentEffect> Ordered()
+    private List<AgentEffect> CollectEffects()
     {
         var effects = _effects.ToList();
-        if (_memory != _remembered)
+        if (_memory != _persistedMemory)
         {
-            _remembered = _memory;
-            effects.Insert(0, new AgentEffect.Remember(_memory));
+            _persistedMemory = _memory;
+            effects.Insert(0, new AgentEffect.PersistMemory(_memory));
         }
 
         return effects;

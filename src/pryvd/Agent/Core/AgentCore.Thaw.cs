@@ -5,15 +5,15 @@ namespace Pryvd.Agent.Core;
 /// <content>A copy may have been taken between the hooks freeze and thaw. The instance serves only after thaw has run.</content>
 public sealed partial class AgentCore
 {
-    private void Thaw(InstanceFacts facts)
+    private void Thaw(InstanceRuntime facts)
     {
         _instances[facts.Instance] = facts with { Thawing = facts.Current!.Run };
-        _effects.Add(new AgentEffect.Thaw(facts.Current, facts.Order!));
+        _effects.Add(new AgentEffect.Thaw(facts.Current, facts.Assignment!));
     }
 
     private void OnThawed(AgentEvent.Thawed thawed)
     {
-        var facts = Facts(thawed.Instance);
+        var facts = RuntimeOf(thawed.Instance);
         if (facts.Thawing != thawed.Run)
         {
             return;
@@ -25,8 +25,8 @@ public sealed partial class AgentCore
             return;
         }
 
-        var failure = Later(facts with { Trouble = facts.ThawFailure }, thawed.Error);
+        var failure = NextFailure(facts with { StartFailure = facts.ThawFailure }, thawed.Error);
         _instances[thawed.Instance] = facts with { Thawing = null, ThawFailure = failure };
-        Say(true, $"{thawed.Instance} does not serve until its {HookNames.Thaw} hook succeeds: {thawed.Error}");
+        Log(true, $"{thawed.Instance} does not serve until its {HookNames.Thaw} hook succeeds: {thawed.Error}");
     }
 }

@@ -5,7 +5,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// An output of the agent. Order matters: <see cref="Remember"/> must be durable before any later effect starts.
+/// An output of the agent. Order matters: <see cref="PersistMemory"/> must be durable before any later effect starts.
 /// </summary>
 public abstract record AgentEffect
 {
@@ -13,7 +13,7 @@ public abstract record AgentEffect
     {
     }
 
-    public sealed record Remember(AgentMemory Memory) : AgentEffect;
+    public sealed record PersistMemory(AgentMemory Memory) : AgentEffect;
 
     /// <summary>Answered by <see cref="AgentEvent.RunsListed"/> or <see cref="AgentEvent.DriverFailed"/>.</summary>
     public sealed record ListRuns : AgentEffect;
@@ -24,18 +24,18 @@ public abstract record AgentEffect
     public sealed record Configure(Assignment Assignment) : AgentEffect;
 
     /// <summary>
-    /// Fetches, unpacks and prepares a version. Answered by <see cref="AgentEvent.VersionMade"/> or
+    /// Fetches, unpacks and prepares a version. Answered by <see cref="AgentEvent.VersionInstalled"/> or
     /// <see cref="AgentEvent.VersionFailed"/>.
     /// </summary>
-    public sealed record MakeVersion(VersionKey Key, ComponentSpec Spec, Configuration Configuration) : AgentEffect;
+    public sealed record InstallVersion(VersionKey Key, ComponentSpec Spec, Configuration Configuration) : AgentEffect;
 
     /// <summary>
     /// Lists the unpacked versions that are needed; others may be deleted. Running versions are identified by number.
     /// </summary>
     public sealed record KeepVersions(IReadOnlyList<VersionKey> Needed, IReadOnlyList<(string Component, long Version)> Running) : AgentEffect;
 
-    /// <summary>Answered by <see cref="AgentEvent.FolderMade"/> or <see cref="AgentEvent.FolderFailed"/>.</summary>
-    public sealed record MakeFolder(Assignment Assignment) : AgentEffect;
+    /// <summary>Answered by <see cref="AgentEvent.FolderCreated"/> or <see cref="AgentEvent.FolderFailed"/>.</summary>
+    public sealed record CreateFolder(Assignment Assignment) : AgentEffect;
 
     /// <summary>
     /// The instance is no longer assigned to this node. Its scratch folder is deleted; its home is kept and logged.
@@ -44,7 +44,7 @@ public abstract record AgentEffect
     public sealed record CleanUp(InstanceId Instance, bool IsLast = true) : AgentEffect;
 
     /// <summary>Answered by <see cref="AgentEvent.Started"/> or <see cref="AgentEvent.StartFailed"/>.</summary>
-    public sealed record Start(StartOrder Order) : AgentEffect;
+    public sealed record Start(StartRequest Request) : AgentEffect;
 
     /// <summary>
     /// Stops a run. The exit is reported as <see cref="AgentEvent.RunEnded"/>, and a failed call as
@@ -62,45 +62,45 @@ public abstract record AgentEffect
 
     public sealed record Forget(InstanceId Instance, long Run) : AgentEffect;
 
-    /// <summary>Starts the checks of a run. Health changes are reported as <see cref="AgentEvent.CheckTurned"/>.</summary>
+    /// <summary>Starts the checks of a run. Health changes are reported as <see cref="AgentEvent.HealthChanged"/>.</summary>
     public sealed record Watch(DriverInstance Run, Assignment Assignment, Configuration Configuration) : AgentEffect;
 
     /// <summary>
     /// Notifies a run of changed files, using the signals and commands that the files specify. Answered by
-    /// <see cref="AgentEvent.Told"/>.
+    /// <see cref="AgentEvent.ReloadNotified"/>.
     /// </summary>
-    public sealed record Tell(DriverInstance Run, Assignment Assignment, Configuration Configuration, IReadOnlyList<FileSpec> Changed) : AgentEffect;
+    public sealed record NotifyReload(DriverInstance Run, Assignment Assignment, Configuration Configuration, IReadOnlyList<FileSpec> Changed) : AgentEffect;
 
     /// <summary>Verifies the version of this run; answered by <see cref="AgentEvent.Verified"/>.</summary>
     public sealed record Verify(DriverInstance Run, Assignment Assignment, Configuration Configuration) : AgentEffect;
 
     /// <summary>
     /// Has a run delete the data of users who were removed from the instance. Answered by
-    /// <see cref="AgentEvent.FormerUsersDeleted"/>.
+    /// <see cref="AgentEvent.RemovedUsersDeleted"/>.
     /// </summary>
-    public sealed record DeleteFormerUsers(DriverInstance Run, Assignment Assignment) : AgentEffect;
+    public sealed record DeleteRemovedUsers(DriverInstance Run, Assignment Assignment) : AgentEffect;
 
     /// <summary>Runs the thaw hook; answered by <see cref="AgentEvent.Thawed"/>.</summary>
     public sealed record Thaw(DriverInstance Run, Assignment Assignment) : AgentEffect;
 
     /// <summary>Has a stopped replica copy its data from the primary. Answered by <see cref="AgentEvent.RoleTaken"/>.</summary>
-    public sealed record Follow(Assignment Assignment, string Mark) : AgentEffect;
+    public sealed record Follow(Assignment Assignment, string RoleKey) : AgentEffect;
 
     /// <summary>Notifies a run of its new role or new primary. Answered by <see cref="AgentEvent.RoleTaken"/>.</summary>
     /// <param name="LeaseEndBootMs">The new lease expiry. It is set before the run accepts writes.</param>
-    public sealed record ChangeRole(DriverInstance Run, Assignment Assignment, string Mark, long LeaseEndBootMs) : AgentEffect;
+    public sealed record ChangeRole(DriverInstance Run, Assignment Assignment, string RoleKey, long LeaseEndBootMs) : AgentEffect;
 
     /// <summary>Records an unexpected exit for operators. A restarted daemon may count the same run again.</summary>
-    public sealed record CountRestart(InstanceId Instance, long Run, string How) : AgentEffect;
+    public sealed record CountRestart(InstanceId Instance, long Run, string ExitDescription) : AgentEffect;
 
     public sealed record Unwatch(InstanceId Instance, long Run) : AgentEffect;
 
     /// <summary>Sends a report to the leader; answered by <see cref="AgentEvent.ReportAnswered"/> or <see cref="AgentEvent.ReportFailed"/>.</summary>
-    public sealed record Report(AgentReport Message, int PatienceMs) : AgentEffect;
+    public sealed record Report(AgentReport Message, int TimeoutMs) : AgentEffect;
 
     /// <summary>An internal error blocks one instance. Other instances are not affected.</summary>
     public sealed record Fault(InstanceId Instance, Exception Failure) : AgentEffect;
 
     /// <summary>Writes a message to the daemon's log.</summary>
-    public sealed record Say(bool Warning, string Message) : AgentEffect;
+    public sealed record Log(bool Warning, string Message) : AgentEffect;
 }

@@ -17,7 +17,7 @@ public abstract record AgentEvent
     public sealed record Tick : AgentEvent;
 
     /// <summary>A new cluster state was applied.</summary>
-    public sealed record OrdersChanged(Orders Orders) : AgentEvent;
+    public sealed record AssignmentsChanged(NodeAssignments Assignments) : AgentEvent;
 
     /// <summary>Answers <see cref="AgentEffect.ListRuns"/> with all runs that the driver knows.</summary>
     public sealed record RunsListed(IReadOnlyList<DriverInstance> Runs) : AgentEvent;
@@ -36,23 +36,23 @@ public abstract record AgentEvent
     public sealed record Started(DriverInstance Run) : AgentEvent;
 
     /// <summary>Answers <see cref="AgentEffect.Start"/>. The next listing shows whether the run exists after all.</summary>
-    public sealed record StartFailed(InstanceId Instance, long Run, string Reason, StatusNote Note = StatusNote.None) : AgentEvent;
+    public sealed record StartFailed(InstanceId Instance, long Run, string Reason, StatusReason Note = StatusReason.None) : AgentEvent;
 
     /// <summary>
     /// The installation of a version reached <see cref="VersionStage.Fetching"/> or <see cref="VersionStage.Preparing"/>.
     /// </summary>
     public sealed record VersionStaged(VersionKey Key, VersionStage Stage) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.MakeVersion"/>.</summary>
-    public sealed record VersionMade(VersionKey Key) : AgentEvent;
+    /// <summary>Answers <see cref="AgentEffect.InstallVersion"/>.</summary>
+    public sealed record VersionInstalled(VersionKey Key) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.MakeVersion"/>.</summary>
-    /// <param name="Final">True if a retry cannot succeed.</param>
-    public sealed record VersionFailed(VersionKey Key, string Reason, bool Final) : AgentEvent;
+    /// <summary>Answers <see cref="AgentEffect.InstallVersion"/>.</summary>
+    /// <param name="IsPermanent">True if a retry cannot succeed.</param>
+    public sealed record VersionFailed(VersionKey Key, string Reason, bool IsPermanent) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.MakeFolder"/>: the home or scratch folder exists.</summary>
-    /// <param name="HasFormerUsers">Whether the folder may contain data of users who were removed from the instance.</param>
-    public sealed record FolderMade(InstanceId Instance, long Generation, bool HasFormerUsers = false) : AgentEvent
+    /// <summary>Answers <see cref="AgentEffect.CreateFolder"/>: the home or scratch folder exists.</summary>
+    /// <param name="HasRemovedUsers">Whether the folder may contain data of users who were removed from the instance.</param>
+    public sealed record FolderCreated(InstanceId Instance, long Generation, bool HasRemovedUsers = false) : AgentEvent
     {
         /// <summary>Whether the data may be frozen.</summary>
         public bool NeedsThaw { get; init; }
@@ -62,13 +62,13 @@ public abstract record AgentEvent
     public sealed record Thawed(InstanceId Instance, long Run, string? Error) : AgentEvent;
 
     /// <summary>A running instance has data of removed users, which must be deleted before it serves again.</summary>
-    public sealed record FormerUsersFound(InstanceId Instance) : AgentEvent;
+    public sealed record RemovedUsersFound(InstanceId Instance) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.DeleteFormerUsers"/>.</summary>
-    /// <param name="Problem">Null if all of their data was deleted.</param>
-    public sealed record FormerUsersDeleted(InstanceId Instance, long Run, string? Problem) : AgentEvent;
+    /// <summary>Answers <see cref="AgentEffect.DeleteRemovedUsers"/>.</summary>
+    /// <param name="Error">Null if all of their data was deleted.</param>
+    public sealed record RemovedUsersDeleted(InstanceId Instance, long Run, string? Error) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.MakeFolder"/>.</summary>
+    /// <summary>Answers <see cref="AgentEffect.CreateFolder"/>.</summary>
     /// <param name="DataLost">The home was created earlier, but its marker is missing (invariant 11).</param>
     public sealed record FolderFailed(InstanceId Instance, long Generation, string Reason, bool DataLost) : AgentEvent;
 
@@ -78,30 +78,30 @@ public abstract record AgentEvent
     /// <summary>Follows <see cref="AgentEffect.Configure"/>: the instance's configuration was loaded or has changed.</summary>
     public sealed record Configured(InstanceId Instance, Configuration Configuration) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.Tell"/>.</summary>
-    /// <param name="Marks">Hashes of the files that the run was notified of.</param>
-    /// <param name="Problem">Empty on success.</param>
-    public sealed record Told(InstanceId Instance, long Run, IReadOnlyDictionary<string, string> Marks, string Problem) : AgentEvent;
+    /// <summary>Answers <see cref="AgentEffect.NotifyReload"/>.</summary>
+    /// <param name="ContentHashes">Hashes of the files that the run was notified of.</param>
+    /// <param name="Error">Empty on success.</param>
+    public sealed record ReloadNotified(InstanceId Instance, long Run, IReadOnlyDictionary<string, string> ContentHashes, string Error) : AgentEvent;
 
     /// <summary>The checks of a run have not passed yet. Carries the reason.</summary>
-    public sealed record CheckFails(InstanceId Instance, long Run, string Detail) : AgentEvent;
+    public sealed record CheckFailing(InstanceId Instance, long Run, string Detail) : AgentEvent;
 
     /// <summary>The combined result of a run's checks changed to healthy or unhealthy.</summary>
-    public sealed record CheckTurned(InstanceId Instance, long Run, bool Healthy, string Detail) : AgentEvent;
+    public sealed record HealthChanged(InstanceId Instance, long Run, bool Healthy, string Detail) : AgentEvent;
 
     /// <summary>Answers <see cref="AgentEffect.Verify"/>.</summary>
-    /// <param name="Problem">Null when the version passed.</param>
-    public sealed record Verified(InstanceId Instance, long Run, string? Problem) : AgentEvent;
+    /// <param name="Error">Null when the version passed.</param>
+    public sealed record Verified(InstanceId Instance, long Run, string? Error) : AgentEvent;
 
     /// <summary>Answers <see cref="AgentEffect.Follow"/> and <see cref="AgentEffect.ChangeRole"/>.</summary>
     /// <param name="Run">Null if the instance has not started yet.</param>
-    /// <param name="Mark">Identifies the requested role.</param>
-    /// <param name="Problem">Null on success.</param>
-    public sealed record RoleTaken(InstanceId Instance, long? Run, string Mark, string? Problem) : AgentEvent;
+    /// <param name="RoleKey">Identifies the requested role.</param>
+    /// <param name="Error">Null on success.</param>
+    public sealed record RoleTaken(InstanceId Instance, long? Run, string RoleKey, string? Error) : AgentEvent;
 
     /// <summary>A replica's replication position was read.</summary>
     /// <param name="IsAwaited">Whether the leader may be waiting for the position to choose a new primary.</param>
-    public sealed record PositionRead(InstanceId Instance, Position Position, bool IsAwaited) : AgentEvent;
+    public sealed record PositionRead(InstanceId Instance, ReplicaPosition Position, bool IsAwaited) : AgentEvent;
 
     /// <summary>Answers <see cref="AgentEffect.Report"/>.</summary>
     public sealed record ReportAnswered(long Sequence, AgentReportReply Reply) : AgentEvent;
@@ -110,10 +110,10 @@ public abstract record AgentEvent
     public sealed record ReportFailed(long Sequence) : AgentEvent;
 
     /// <summary>Work for a job has finished or changed its status. The leader is waiting for this report.</summary>
-    public sealed record WorkTurned : AgentEvent;
+    public sealed record WorkChanged : AgentEvent;
 
     /// <summary>An operator requested a restart of this part only.</summary>
-    public sealed record RestartAsked(InstanceId Instance) : AgentEvent;
+    public sealed record RestartRequested(InstanceId Instance) : AgentEvent;
 
     /// <summary>The node's capacity, score and tags were measured.</summary>
     public sealed record Measured(NodeMeasure Measure) : AgentEvent;
@@ -122,7 +122,7 @@ public abstract record AgentEvent
     /// The node's address changed. Instances that start later get the new address. Running instances are not restarted while
     /// their checks pass at the new address.
     /// </summary>
-    public sealed record Moved(AgentSelf Self) : AgentEvent;
+    public sealed record AddressChanged(AgentSelf Self) : AgentEvent;
 
     /// <summary>The daemon is about to stop. A final report requests leases that outlast the stop.</summary>
     public sealed record StopPlanned : AgentEvent;
@@ -130,7 +130,7 @@ public abstract record AgentEvent
     /// <summary>
     /// The machine is shutting down. The cluster is notified first, then the instances are stopped as their files specify.
     /// </summary>
-    public sealed record MachineEnds : AgentEvent;
+    public sealed record MachineShutdown : AgentEvent;
 }
 
 /// <summary>The information about the node itself in each report.</summary>
@@ -140,5 +140,5 @@ public sealed record NodeMeasure(int CpuMillis, int MemoryMb, long DiskFreeMb, i
 {
     public HomeList Homes { get; init; } = HomeList.Empty;
 
-    public static readonly NodeMeasure Unknown = new(0, 0, 0, 100, new Dictionary<string, string>()) { Homes = HomeList.Unread };
+    public static readonly NodeMeasure Unknown = new(0, 0, 0, 100, new Dictionary<string, string>()) { Homes = HomeList.NotScanned };
 }

@@ -7,27 +7,27 @@ namespace Pryvd.Agent.Core;
 /// <summary>Agent state that must survive a daemon restart. It is persisted before the agent acts on it.</summary>
 /// <param name="Through">The newest assignment ever accepted on this node. Older states are ignored.</param>
 /// <param name="RunsBelow">Run numbers below this may have been used.</param>
-/// <param name="Obeyed">Instances that may be running or have data on this node.</param>
-public sealed record AgentMemory(OrderMark Through, long RunsBelow, ImmutableSortedDictionary<InstanceId, ObeyedOrder> Obeyed)
+/// <param name="Accepted">Instances that may be running or have data on this node.</param>
+public sealed record AgentMemory(AssignmentStamp Through, long RunsBelow, ImmutableSortedDictionary<InstanceId, AcceptedAssignment> Accepted)
 {
-    public static readonly AgentMemory Empty = new(OrderMark.None, 1, ImmutableSortedDictionary<InstanceId, ObeyedOrder>.Empty);
+    public static readonly AgentMemory Empty = new(AssignmentStamp.None, 1, ImmutableSortedDictionary<InstanceId, AcceptedAssignment>.Empty);
 }
 
 /// <summary>Orders assignments by age: first by epoch, then by the index of the command that issued them.</summary>
-public readonly record struct OrderMark(Epoch Epoch, long Generation) : IComparable<OrderMark>
+public readonly record struct AssignmentStamp(Epoch Epoch, long Generation) : IComparable<AssignmentStamp>
 {
-    public static readonly OrderMark None = new(default, 0);
+    public static readonly AssignmentStamp None = new(default, 0);
 
-    public static bool operator <(OrderMark left, OrderMark right) => left.CompareTo(right) < 0;
+    public static bool operator <(AssignmentStamp left, AssignmentStamp right) => left.CompareTo(right) < 0;
 
-    public static bool operator >(OrderMark left, OrderMark right) => left.CompareTo(right) > 0;
+    public static bool operator >(AssignmentStamp left, AssignmentStamp right) => left.CompareTo(right) > 0;
 
-    public static bool operator <=(OrderMark left, OrderMark right) => left.CompareTo(right) <= 0;
+    public static bool operator <=(AssignmentStamp left, AssignmentStamp right) => left.CompareTo(right) <= 0;
 
-    public static bool operator >=(OrderMark left, OrderMark right) => left.CompareTo(right) >= 0;
+    public static bool operator >=(AssignmentStamp left, AssignmentStamp right) => left.CompareTo(right) >= 0;
 
-    public int CompareTo(OrderMark other) =>
-        Epoch.Value.CompareTo(other.Epoch.Value) is var order and not 0 ? order : Generation.CompareTo(other.Generation);
+    public int CompareTo(AssignmentStamp other) =>
+        Epoch.Value.CompareTo(other.Epoch.Value) is var comparison and not 0 ? comparison : Generation.CompareTo(other.Generation);
 
     public override string ToString() => $"epoch {Epoch.Value}, generation {Generation}";
 }
@@ -37,17 +37,17 @@ public readonly record struct OrderMark(Epoch Epoch, long Generation) : ICompara
 /// </summary>
 /// <param name="HomeMade">Whether the home was created on this node under this assignment, even if the cluster has not recorded
 /// that.</param>
-/// <param name="Former">An earlier lease under which the instance may still be running. Null once the instance was started
+/// <param name="PreviousLease">An earlier lease under which the instance may still be running. Null once the instance was started
 /// here.</param>
-public sealed record ObeyedOrder(OrderMark Mark, StopPolicy Stop, bool HomeMade = false, FormerLease? Former = null)
+public sealed record AcceptedAssignment(AssignmentStamp Stamp, StopPolicy Stop, bool HomeMade = false, InheritedLease? PreviousLease = null)
 {
     /// <summary>
     /// Whether the home may contain data of removed users. The instance does not serve until that data is deleted.
     /// </summary>
-    public bool HasFormerUsers { get; init; }
+    public bool HasRemovedUsers { get; init; }
 
-    /// <summary>The <see cref="Configuration.Marks"/> that the last run has received.</summary>
-    public ImmutableSortedDictionary<string, string> Known { get; init; } = Configuration.NoMarks;
+    /// <summary>The <see cref="Configuration.ContentHashes"/> that the last run has received.</summary>
+    public ImmutableSortedDictionary<string, string> NotifiedHashes { get; init; } = Configuration.NoHashes;
 }
 
 /// <summary>
@@ -55,8 +55,8 @@ public sealed record ObeyedOrder(OrderMark Mark, StopPolicy Stop, bool HomeMade 
 /// stop a run under that lease.
 /// </summary>
 /// <param name="EndBootMs">When the lease has certainly expired, on CLOCK_BOOTTIME.</param>
-/// <param name="LongestMs">Maximum duration of the lease. After a reboot it is counted from the start.</param>
-public sealed record FormerLease(long EndBootMs, long LongestMs)
+/// <param name="MaxDurationMs">Maximum duration of the lease. After a reboot it is counted from the start.</param>
+public sealed record InheritedLease(long EndBootMs, long MaxDurationMs)
 {
-    public FormerLease Within(long nowBootMs) => EndBootMs <= nowBootMs + LongestMs ? this : this with { EndBootMs = nowBootMs + LongestMs };
+    public InheritedLease ClampTo(long nowBootMs) => EndBootMs <= nowBootMs + MaxDurationMs ? this : this with { EndBootMs = nowBootMs + MaxDurationMs };
 }

@@ -8,13 +8,13 @@ namespace Pryvd.Agent.Core;
 /// <param name="Data">Absolute path of the data folder.</param>
 public sealed record AgentPaths(string Data)
 {
-    public const string ArrivingMark = ".moving-";
-    public const string CopyingMark = ".copying-";
-    public const string DepartedMark = CopyPolicy.RetiredSuffix;
-    public const string StandbyMark = ".standby";
+    public const string StagingSuffix = ".moving-";
+    public const string CopyingSuffix = ".copying-";
+    public const string MovedSuffix = CopyPolicy.RetiredSuffix;
+    public const string StandbySuffix = ".standby";
 
     /// <summary>Marks data that was set aside because other data replaced it.</summary>
-    public const string FormerMark = ".former-";
+    public const string RetiredSuffix = ".former-";
 
     /// <summary>The content-addressed artifact store.</summary>
     public string Artifacts => $"{Data}/artifacts";
@@ -38,10 +38,10 @@ public sealed record AgentPaths(string Data)
     public string Version(VersionKey key) => string.Create(CultureInfo.InvariantCulture, $"{Versions}/{key.Component}/{key.Version}-{key.Content}");
 
     /// <summary>Parts share the home of their instance.</summary>
-    public string Home(InstanceId instance) => $"{Homes}/{instance.Whole}";
+    public string Home(InstanceId instance) => $"{Homes}/{instance.Parent}";
 
     /// <summary>The target of a move's copy, in a separate folder next to the future home.</summary>
-    public string Copied(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingMark}{job}/home");
+    public string Copied(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingSuffix}{job}/home");
 
     /// <summary>A link to the copy that a move creates.</summary>
     public string CopyLink(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}.copy-{job}");
@@ -49,21 +49,21 @@ public sealed record AgentPaths(string Data)
     /// <summary>
     /// Staging folder next to the home, into which a job restores a backup or an instance writes the data to back up.
     /// </summary>
-    public string Arriving(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{ArrivingMark}{job}");
+    public string Staging(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{StagingSuffix}{job}");
 
     /// <summary>This node's record of the last backup of an instance.</summary>
-    public string SavedBefore(InstanceId instance) => $"{Data}/saved/{instance.ToString().Replace('/', ':')}";
+    public string LastBackupInfo(InstanceId instance) => $"{Data}/saved/{instance.ToString().Replace('/', ':')}";
 
     /// <summary>The file lists of a job's copy, stored next to the copy.</summary>
-    public string CopyLists(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingMark}{job}/files");
+    public string CopyLists(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingSuffix}{job}/files");
 
     /// <summary>The standby of an instance whose home is on another node. The name cannot collide with that of a home.</summary>
-    public string Standby(InstanceId instance) => $"{Home(instance)}{StandbyMark}";
+    public string Standby(InstanceId instance) => $"{Home(instance)}{StandbySuffix}";
 
     /// <summary>The old data that a job left on the node that had the home.</summary>
-    public string Departed(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{DepartedMark}{job}");
+    public string MovedAway(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{MovedSuffix}{job}");
 
-    public string Scratch(InstanceId instance) => $"{Scratches}/{instance.Whole}";
+    public string Scratch(InstanceId instance) => $"{Scratches}/{instance.Parent}";
 
     public string FilesOf(InstanceId instance) => $"{Files}/{instance}";
 
@@ -71,19 +71,19 @@ public sealed record AgentPaths(string Data)
     public string RootOf(Assignment assignment) => assignment.Spec.KeepsData ? Home(assignment.Instance) : Scratch(assignment.Instance);
 
     /// <summary>The data folder of an assignment: the root folder, or a subfolder for a part that is not a container.</summary>
-    public string DataOf(Assignment assignment) => RootOf(assignment) + PlaceOf(assignment);
+    public string DataOf(Assignment assignment) => RootOf(assignment) + SubfolderOf(assignment);
 
     /// <summary>
     /// Returns the data folder's path relative to the root folder, or an empty string for the root folder itself.
     /// </summary>
-    public static string PlaceOf(Assignment assignment)
+    public static string SubfolderOf(Assignment assignment)
     {
-        if (assignment is not { Whole: not null, Spec: { Image: null, Folders: var folders } })
+        if (assignment is not { Parent: not null, Spec: { Image: null, Folders: var folders } })
         {
             return "";
         }
 
-        return folders.TryGetValue("", out var name) ? $"/{name}" : $"/{SpecRules.OwnFolders}/{assignment.Program.Part}";
+        return folders.TryGetValue("", out var name) ? $"/{name}" : $"/{SpecRules.PrivateFolders}/{assignment.Owner.Part}";
     }
 
     public string LogsOf(InstanceId instance) => $"{Logs}/{instance}";

@@ -9,7 +9,7 @@ namespace Pryvd.Agent.Core;
 public sealed record AgentSelf(NodeId Node, string RunId, string Name, string Datacenter, string Address, string Socket, AgentPaths Paths)
 {
     /// <summary>Describes a node from its record in the cluster state, to preview the configuration of its instances.</summary>
-    public static AgentSelf Of(Node node) => new(node.Id, "", node.Name, node.Datacenter, node.Host, "", new AgentPaths("/"));
+    public static AgentSelf FromNode(Node node) => new(node.Id, "", node.Name, node.Datacenter, node.Host, "", new AgentPaths("/"));
 
     /// <summary>The IP address at which peers reach programs on this machine.</summary>
     public string Bind { get; init; } = Address;

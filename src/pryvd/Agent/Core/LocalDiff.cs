@@ -8,14 +8,14 @@ namespace Pryvd.Agent.Core;
 public enum LocalAction
 {
     None,
-    MakeFolder,
-    MakeVersion,
+    CreateFolder,
+    InstallVersion,
     Start,
     Stop,
     Verify,
 
     /// <summary>Has a run delete the data of users who were removed from the instance.</summary>
-    DeleteFormerUsers,
+    DeleteRemovedUsers,
 
     /// <summary>Runs the thaw hook on data that may be frozen.</summary>
     Thaw,
@@ -36,16 +36,16 @@ public sealed record LocalStep(LocalAction Action, InstanceState? State, string 
 {
     public static readonly LocalStep Wait = new(LocalAction.None, null, "");
 
-    public static LocalStep Say(InstanceState state, string detail, long? wakeAtMs = null) => new(LocalAction.None, state, detail, wakeAtMs);
+    public static LocalStep Status(InstanceState state, string detail, long? wakeAtMs = null) => new(LocalAction.None, state, detail, wakeAtMs);
 
-    public static LocalStep Say(InstanceState state, StatusNote note) => Say(state, "").With(note);
+    public static LocalStep Status(InstanceState state, StatusReason note) => Status(state, "").With(note);
 
     /// <summary>The code for <see cref="Detail"/>, where other nodes or the CLI act on it.</summary>
-    public StatusNote Note { get; init; }
+    public StatusReason Note { get; init; }
 
     public LocalStep With(LocalAction action) => this with { Action = action };
 
-    public LocalStep With(StatusNote note) => this with { Detail = note.Sentence(), Note = note };
+    public LocalStep With(StatusReason note) => this with { Detail = note.Sentence(), Note = note };
 }
 
 /// <summary>
@@ -54,169 +54,169 @@ public sealed record LocalStep(LocalAction Action, InstanceState? State, string 
 /// </summary>
 public static class LocalDiff
 {
-    public const string FormerEnds = "stopping the previous run first";
+    public const string PreviousRunStopping = "stopping the previous run first";
 
     /// <summary>An instance that has only process checks is healthy after running for this long.</summary>
     private const int SettleMs = 500;
 
     /// <summary>Returns the next step for an instance.</summary>
     /// <param name="version">Status of the version that the assignment requires.</param>
-    /// <param name="mark">Epoch and generation of the assignment.</param>
+    /// <param name="stamp">Epoch and generation of the assignment.</param>
     /// <param name="nowMs">CLOCK_BOOTTIME.</param>
-    public static LocalStep Of(InstanceFacts facts, VersionFacts version, OrderMark mark, long nowMs) => facts switch
+    public static LocalStep NextStep(InstanceRuntime runtime, VersionInstallState version, AssignmentStamp stamp, long nowMs) => runtime switch
     {
-        { Order: null } => Leave(facts),
+        { Assignment: null } => StepWhenUnassigned(runtime),
         { Starting: not null } => LocalStep.Wait,
-        { Order: { Wanted: false, Rollback.DataVersion: > 0 }, Alive.Count: 0 } => AwaitCopy(facts, nowMs),
-        { Order.Wanted: false } => Halt(facts),
-        { Alive.Count: > 1 } => StopOldest(facts with { Alive = facts.Alive.RemoveAt(facts.Alive.Count - 1) }),
-        { Current: { } run } => Keep(facts, run, version, mark, nowMs),
-        _ => Bring(facts, facts.Order, version, mark, nowMs),
+        { Assignment: { Wanted: false, Rollback.DataVersion: > 0 }, Alive.Count: 0 } => AwaitCopy(runtime, nowMs),
+        { Assignment.Wanted: false } => StepWhenUnwanted(runtime),
+        { Alive.Count: > 1 } => StopOldest(runtime with { Alive = runtime.Alive.RemoveAt(runtime.Alive.Count - 1) }),
+        { Current: { } run } => StepWhenRunning(runtime, run, version, stamp, nowMs),
+        _ => StepWhenStopped(runtime, runtime.Assignment, version, stamp, nowMs),
     };
 
     /// <summary>The instance is no longer assigned to this node: stop its runs, then clean up.</summary>
-    private static LocalStep Leave(InstanceFacts facts)
+    private static LocalStep StepWhenUnassigned(InstanceRuntime runtime)
     {
-        if (facts.IsIdle)
+        if (runtime.IsIdle)
         {
             return LocalStep.Wait.With(LocalAction.CleanUp);
         }
 
-        return facts.Starting is null ? StopOldest(facts) : LocalStep.Wait;
+        return runtime.Starting is null ? StopOldest(runtime) : LocalStep.Wait;
     }
 
     /// <summary>
     /// Data that a job delivered becomes the home even though the instance is stopped. If the instance is removed before it ever
     /// starts here, its data is then found at the home's path.
     /// </summary>
-    private static LocalStep Halt(InstanceFacts facts) => facts.Alive.Count > 0 ? StopOldest(facts)
-        : LocalStep.Say(InstanceState.Stopped, "").With(facts is { Order: { HomeJob: > 0, Spec.KeepsData: true }, Folder.Stage: FolderStage.Unknown } ? LocalAction.MakeFolder : LocalAction.None);
+    private static LocalStep StepWhenUnwanted(InstanceRuntime runtime) => runtime.Alive.Count > 0 ? StopOldest(runtime)
+        : LocalStep.Status(InstanceState.Stopped, "").With(runtime is { Assignment: { HomeJob: > 0, Spec.KeepsData: true }, Folder.Stage: FolderStage.Unknown } ? LocalAction.CreateFolder : LocalAction.None);
 
     /// <summary>
     /// The instance is stopped until its data has been copied. That never happens if the data is lost, so the folder is checked
     /// as before a start.
     /// </summary>
-    private static LocalStep AwaitCopy(InstanceFacts facts, long nowMs)
+    private static LocalStep AwaitCopy(InstanceRuntime runtime, long nowMs)
     {
-        var stopped = LocalStep.Say(InstanceState.Stopped, "");
-        var unchanged = facts.Status is { State: InstanceState.DataLost } ? LocalStep.Wait : stopped;
-        return facts.Folder switch
+        var stopped = LocalStep.Status(InstanceState.Stopped, "");
+        var unchanged = runtime.Status is { State: InstanceState.DataLost } ? LocalStep.Wait : stopped;
+        return runtime.Folder switch
         {
-            { Stage: FolderStage.Ready, LookAtMs: > 0 } => stopped,
-            { Stage: FolderStage.Making } => unchanged,
-            { Stage: FolderStage.DataLost } lost when nowMs < lost.LookAtMs => LocalStep.Say(InstanceState.DataLost, lost.Reason, lost.LookAtMs),
-            { Stage: FolderStage.Failed } failed when nowMs < failed.LookAtMs => stopped with { WakeAtMs = failed.LookAtMs },
-            _ => unchanged.With(LocalAction.MakeFolder),
+            { Stage: FolderStage.Ready, RecheckAtMs: > 0 } => stopped,
+            { Stage: FolderStage.Creating } => unchanged,
+            { Stage: FolderStage.DataLost } lost when nowMs < lost.RecheckAtMs => LocalStep.Status(InstanceState.DataLost, lost.Reason, lost.RecheckAtMs),
+            { Stage: FolderStage.Failed } failed when nowMs < failed.RecheckAtMs => stopped with { WakeAtMs = failed.RecheckAtMs },
+            _ => unchanged.With(LocalAction.CreateFolder),
         };
     }
 
-    private static LocalStep StopOldest(InstanceFacts facts) => facts.Alive.FirstOrDefault(r => !facts.Asked.Contains(r.Run)) is { } run
+    private static LocalStep StopOldest(InstanceRuntime runtime) => runtime.Alive.FirstOrDefault(r => !runtime.StopRequested.Contains(r.Run)) is { } run
         ? LocalStep.Wait with { Action = LocalAction.Stop, Run = run.Run }
         : LocalStep.Wait;
 
-    private static LocalStep Keep(InstanceFacts facts, DriverInstance run, VersionFacts version, OrderMark mark, long nowMs)
+    private static LocalStep StepWhenRunning(InstanceRuntime runtime, DriverInstance run, VersionInstallState version, AssignmentStamp stamp, long nowMs)
     {
-        if (facts.Asked.Contains(run.Run))
+        if (runtime.StopRequested.Contains(run.Run))
         {
-            if (run.Trouble.Length > 0)
+            if (run.Error.Length > 0)
             {
-                return LocalStep.Say(InstanceState.Failed, run.Trouble);
+                return LocalStep.Status(InstanceState.Failed, run.Error);
             }
 
-            return facts.Unwell?.Run == run.Run
-                ? LocalStep.Say(InstanceState.Unhealthy, facts.Unwell.Detail)
-                : LocalStep.Say(InstanceState.Starting, FormerEnds);
+            return runtime.StoppedUnhealthy?.Run == run.Run
+                ? LocalStep.Status(InstanceState.Unhealthy, runtime.StoppedUnhealthy.Detail)
+                : LocalStep.Status(InstanceState.Starting, PreviousRunStopping);
         }
 
-        if (facts.Obeys(run) && RoleDiff.Of(facts, run, mark, nowMs) is { } change)
+        if (runtime.IsUpToDate(run) && RoleDiff.NextStep(runtime, run, stamp, nowMs) is { } change)
         {
             return change;
         }
 
-        if (facts.Obeys(run))
+        if (runtime.IsUpToDate(run))
         {
-            var running = Running(facts, run, nowMs);
-            return running.State == InstanceState.Healthy && facts.Order!.Verify == run.SpecVersion ? Verified(facts, run) : Noted(facts, running);
+            var running = Running(runtime, run, nowMs);
+            return running.State == InstanceState.Healthy && runtime.Assignment!.Verify == run.SpecVersion ? Verified(runtime, run) : WithConfigurationDetail(runtime, running);
         }
 
-        if (facts.IsOfOrder(run) && run.SpecVersion == facts.Order!.RunVersion && Configuration(facts) is { } missing)
+        if (runtime.BelongsToAssignment(run) && run.SpecVersion == runtime.Assignment!.RunVersion && WaitForConfiguration(runtime) is { } missing)
         {
             // A restart is due, but the run is kept because it could not start again.
-            return missing.State is null ? missing : CannotRestart(Running(facts, run, nowMs), facts.Configuration!);
+            return missing.State is null ? missing : CannotRestart(Running(runtime, run, nowMs), runtime.Configuration!);
         }
 
-        return !facts.IsOfOrder(run) || run.SpecVersion == facts.Order!.RunVersion || (Configuration(facts) is null && version.Stage == VersionStage.Ready)
-            ? LocalStep.Say(InstanceState.Starting, FormerEnds) with { Action = LocalAction.Stop, Run = run.Run }
-            : Update(facts, run, version, nowMs);
+        return !runtime.BelongsToAssignment(run) || run.SpecVersion == runtime.Assignment!.RunVersion || (WaitForConfiguration(runtime) is null && version.Stage == VersionStage.Ready)
+            ? LocalStep.Status(InstanceState.Starting, PreviousRunStopping) with { Action = LocalAction.Stop, Run = run.Run }
+            : Update(runtime, run, version, nowMs);
     }
 
     /// <summary>Adds configuration errors and warnings to the status of a healthy run.</summary>
-    private static LocalStep Noted(InstanceFacts facts, LocalStep step) => facts switch
+    private static LocalStep WithConfigurationDetail(InstanceRuntime runtime, LocalStep step) => runtime switch
     {
         _ when step is not { State: InstanceState.Healthy, Detail: "" } => step,
-        { TellProblem.Length: > 0 } => step with { Detail = facts.TellProblem },
-        { Configuration.Problem.Length: > 0 } => CannotRestart(step, facts.Configuration),
-        { LastConfiguration.SpecVersion: > 0 and var made, Order: { Spec.Files.Count: > 0 } order } when made != order.SpecVersion => step.With(StatusNote.FilesAwaited),
-        { IsOutdated: true } => step.With(StatusNote.RestartAwaited),
-        { Configuration: { } configuration } => step with { Detail = configuration.Note, Note = configuration.WarningCode },
+        { ReloadError.Length: > 0 } => step with { Detail = runtime.ReloadError },
+        { Configuration.Error.Length: > 0 } => CannotRestart(step, runtime.Configuration),
+        { LastConfiguration.SpecVersion: > 0 and var renderedVersion, Assignment: { Spec.Files.Count: > 0 } assignment } when renderedVersion != assignment.SpecVersion => step.With(StatusReason.FilesAwaited),
+        { NeedsRestart: true } => step.With(StatusReason.RestartAwaited),
+        { Configuration: { } configuration } => step with { Detail = configuration.Warning, Note = configuration.WarningCode },
         _ => step,
     };
 
     private static LocalStep CannotRestart(LocalStep step, Configuration configuration) => step with
     {
-        Detail = $"{StatusNotes.NotAgain}{configuration.Problem}",
-        Note = configuration.ErrorCode == StatusNote.None ? StatusNote.CannotRestart : configuration.ErrorCode,
+        Detail = $"{StatusReasons.CannotRestart}{configuration.Error}",
+        Note = configuration.ErrorCode == StatusReason.None ? StatusReason.CannotRestart : configuration.ErrorCode,
     };
 
     /// <summary>Installs the new version while the old one keeps running.</summary>
-    private static LocalStep Update(InstanceFacts facts, DriverInstance run, VersionFacts version, long nowMs)
+    private static LocalStep Update(InstanceRuntime runtime, DriverInstance run, VersionInstallState version, long nowMs)
     {
-        var asked = facts.Order!.RunVersion;
-        var making = Configuration(facts) ?? Make(version, nowMs);
-        var running = Running(facts, run, nowMs);
-        var hasFailedForGood = making.State == InstanceState.Failed && version is { Stage: VersionStage.Failed, RetryAtMs: null };
-        var note = hasFailedForGood && making.Note == StatusNote.None ? StatusNote.GivenUp : making.Note;
-        var detail = making.State == InstanceState.Failed
-            ? $"version {asked} {(hasFailedForGood ? StatusNotes.GivenUp : "cannot be made ready")}, version {run.SpecVersion} goes on: {making.Detail}"
-            : $"version {asked} is being installed{(making.Detail.Length > 0 ? $": {making.Detail}" : "")}";
-        return running with { Action = running.Action == LocalAction.Stop ? LocalAction.Stop : making.Action, Detail = detail, Note = note, WakeAtMs = Earlier(running.WakeAtMs, making.WakeAtMs) };
+        var target = runtime.Assignment!.RunVersion;
+        var installing = WaitForConfiguration(runtime) ?? InstallStep(version, nowMs);
+        var running = Running(runtime, run, nowMs);
+        var hasFailedForGood = installing.State == InstanceState.Failed && version is { Stage: VersionStage.Failed, RetryAtMs: null };
+        var note = hasFailedForGood && installing.Note == StatusReason.None ? StatusReason.GivenUp : installing.Note;
+        var detail = installing.State == InstanceState.Failed
+            ? $"version {target} {(hasFailedForGood ? StatusReasons.GivenUp : "cannot be made ready")}, version {run.SpecVersion} goes on: {installing.Detail}"
+            : $"version {target} is being installed{(installing.Detail.Length > 0 ? $": {installing.Detail}" : "")}";
+        return running with { Action = running.Action == LocalAction.Stop ? LocalAction.Stop : installing.Action, Detail = detail, Note = note, WakeAtMs = Earlier(running.WakeAtMs, installing.WakeAtMs) };
     }
 
     /// <summary>A healthy run does not serve until the data of removed users is deleted.</summary>
-    private static LocalStep Running(InstanceFacts facts, DriverInstance run, long nowMs) => Present(facts, run, nowMs) is var step && (step.State != InstanceState.Healthy || !facts.HasFormerUsers) ? AfterThaw(facts, run, step, nowMs)
-        : facts.DeleteTrouble is { } trouble && nowMs < trouble.RetryAtMs ? LocalStep.Say(InstanceState.Unhealthy, $"{StatusNotes.HasFormerUsers}{trouble.Reason}", trouble.RetryAtMs) with { Note = StatusNote.RemovedUsersRemain }
-        : LocalStep.Say(InstanceState.Starting, StatusNote.DeletingRemovedUsers).With(facts.Deleting == run.Run ? LocalAction.None : LocalAction.DeleteFormerUsers);
+    private static LocalStep Running(InstanceRuntime runtime, DriverInstance run, long nowMs) => RunStatus(runtime, run, nowMs) is var step && (step.State != InstanceState.Healthy || !runtime.HasRemovedUsers) ? AfterThaw(runtime, run, step, nowMs)
+        : runtime.DeleteFailure is { } failure && nowMs < failure.RetryAtMs ? LocalStep.Status(InstanceState.Unhealthy, $"{StatusReasons.HasRemovedUsers}{failure.Reason}", failure.RetryAtMs) with { Note = StatusReason.RemovedUsersRemain }
+        : LocalStep.Status(InstanceState.Starting, StatusReason.DeletingRemovedUsers).With(runtime.Deleting == run.Run ? LocalAction.None : LocalAction.DeleteRemovedUsers);
 
     /// <summary>A run whose checks pass is not reported as healthy while its data may be frozen.</summary>
-    private static LocalStep AfterThaw(InstanceFacts facts, DriverInstance run, LocalStep step, long nowMs)
+    private static LocalStep AfterThaw(InstanceRuntime runtime, DriverInstance run, LocalStep step, long nowMs)
     {
-        if (step.State != InstanceState.Healthy || !facts.NeedsThaw)
+        if (step.State != InstanceState.Healthy || !runtime.NeedsThaw)
         {
             return step;
         }
 
-        if (facts.ThawFailure is { } failure && nowMs < failure.RetryAtMs)
+        if (runtime.ThawFailure is { } failure && nowMs < failure.RetryAtMs)
         {
-            return LocalStep.Say(InstanceState.Unhealthy, $"its data may be frozen: {failure.Reason}", failure.RetryAtMs);
+            return LocalStep.Status(InstanceState.Unhealthy, $"its data may be frozen: {failure.Reason}", failure.RetryAtMs);
         }
 
-        var action = facts.Thawing == run.Run ? LocalAction.None : LocalAction.Thaw;
-        return LocalStep.Say(InstanceState.Starting, "running the thaw hook").With(action);
+        var action = runtime.Thawing == run.Run ? LocalAction.None : LocalAction.Thaw;
+        return LocalStep.Status(InstanceState.Starting, "running the thaw hook").With(action);
     }
 
-    private static LocalStep Present(InstanceFacts facts, DriverInstance run, long nowMs)
+    private static LocalStep RunStatus(InstanceRuntime runtime, DriverInstance run, long nowMs)
     {
-        if (run.Trouble.Length > 0 || run.IsStarting)
+        if (run.Error.Length > 0 || run.IsStarting)
         {
-            return run.Trouble.Length > 0 ? LocalStep.Say(InstanceState.Failed, run.Trouble) : LocalStep.Say(InstanceState.Starting, LastFailure(facts));
+            return run.Error.Length > 0 ? LocalStep.Status(InstanceState.Failed, run.Error) : LocalStep.Status(InstanceState.Starting, LastFailure(runtime));
         }
 
-        var policy = facts.Order!.Spec.Restart;
-        var calmAt = run.StartedBootMs + CrashBook.CalmMs(policy);
-        var health = facts.Health is { } last && last.Run == run.Run ? last : null;
-        if (facts.Crashes.IsLoop && health is not { Healthy: false } && (nowMs < calmAt || (facts.Crashes.NeverWell > 0 && health is null)))
+        var policy = runtime.Assignment!.Spec.Restart;
+        var stableAt = run.StartedBootMs + CrashHistory.StableAfterMs(policy);
+        var health = runtime.Health is { } last && last.Run == run.Run ? last : null;
+        if (runtime.Crashes.IsLoop && health is not { Healthy: false } && (nowMs < stableAt || (runtime.Crashes.NeverHealthy > 0 && health is null)))
         {
-            return LocalStep.Say(InstanceState.CrashLoop, EndText(facts), nowMs < calmAt ? calmAt : null);
+            return LocalStep.Status(InstanceState.CrashLoop, DescribeLastExit(runtime), nowMs < stableAt ? stableAt : null);
         }
 
         if (health is not null)
@@ -224,174 +224,174 @@ public static class LocalDiff
             return Checked(policy, health);
         }
 
-        if (WasSaid(facts, run))
+        if (KeepsRecordedStatus(runtime, run))
         {
-            return LocalStep.Say(facts.Recorded!.State, facts.Recorded.Detail) with { Note = facts.Recorded.Note };
+            return LocalStep.Status(runtime.Recorded!.State, runtime.Recorded.Detail) with { Note = runtime.Recorded.Reason };
         }
 
-        if (facts.Order.Spec.IsProbed)
+        if (runtime.Assignment.Spec.IsProbed)
         {
-            return LocalStep.Say(InstanceState.Starting, ChecksAwaited(facts));
+            return LocalStep.Status(InstanceState.Starting, ChecksAwaited(runtime));
         }
 
         var settledAt = run.StartedBootMs + SettleMs;
-        return nowMs >= settledAt ? LocalStep.Say(InstanceState.Healthy, "") : LocalStep.Say(InstanceState.Starting, LastFailure(facts), settledAt);
+        return nowMs >= settledAt ? LocalStep.Status(InstanceState.Healthy, "") : LocalStep.Status(InstanceState.Starting, LastFailure(runtime), settledAt);
     }
 
     /// <summary>
     /// A version that fails verification is reported as unhealthy, so that it gets no traffic. It is not restarted, because the
     /// result would be the same.
     /// </summary>
-    private static LocalStep Verified(InstanceFacts facts, DriverInstance run) => facts switch
+    private static LocalStep Verified(InstanceRuntime runtime, DriverInstance run) => runtime switch
     {
         { Verified: { } result } when result.Run == run.Run => result.Healthy
-            ? LocalStep.Say(InstanceState.Healthy, StatusNote.Verified)
-            : LocalStep.Say(InstanceState.Unhealthy, $"its version was not verified: {result.Detail}"),
-        { Recorded: { Note: StatusNote.Verified } recorded } when recorded.SpecVersion == run.SpecVersion => LocalStep.Say(InstanceState.Healthy, StatusNote.Verified),
-        _ => LocalStep.Say(InstanceState.Healthy, "its version is being verified").With(facts.Verifying == run.Run || facts.Configuration is null ? LocalAction.None : LocalAction.Verify),
+            ? LocalStep.Status(InstanceState.Healthy, StatusReason.Verified)
+            : LocalStep.Status(InstanceState.Unhealthy, $"its version was not verified: {result.Detail}"),
+        { Recorded: { Reason: StatusReason.Verified } recorded } when recorded.SpecVersion == run.SpecVersion => LocalStep.Status(InstanceState.Healthy, StatusReason.Verified),
+        _ => LocalStep.Status(InstanceState.Healthy, "its version is being verified").With(runtime.Verifying == run.Run || runtime.Configuration is null ? LocalAction.None : LocalAction.Verify),
     };
 
     /// <summary>Reaching the failure threshold of the checks is treated like a crash.</summary>
-    private static LocalStep Checked(RestartPolicy policy, HealthFacts health) => health.Healthy
-        ? LocalStep.Say(InstanceState.Healthy, health.Detail) with { Note = health.Note }
-        : LocalStep.Say(InstanceState.Unhealthy, health.Detail) with { Action = policy.Unhealthy ? LocalAction.Stop : LocalAction.None, Run = health.Run };
+    private static LocalStep Checked(RestartPolicy policy, HealthResult health) => health.Healthy
+        ? LocalStep.Status(InstanceState.Healthy, health.Detail) with { Note = health.Note }
+        : LocalStep.Status(InstanceState.Unhealthy, health.Detail) with { Action = policy.Unhealthy ? LocalAction.Stop : LocalAction.None, Run = health.Run };
 
     /// <summary>An adopted run keeps its recorded status until its checks have a result.</summary>
-    private static bool WasSaid(InstanceFacts facts, DriverInstance run) =>
-        facts.Found == run.Run && facts.Order!.Spec.IsProbed && facts.Recorded is { State: InstanceState.Healthy or InstanceState.Unhealthy } recorded
-        && recorded.SpecVersion == run.SpecVersion && (recorded.Restart == run.Restart || (recorded.Restart == facts.Order.Restart && facts.Obeys(run)));
+    private static bool KeepsRecordedStatus(InstanceRuntime runtime, DriverInstance run) =>
+        runtime.AdoptedRun == run.Run && runtime.Assignment!.Spec.IsProbed && runtime.Recorded is { State: InstanceState.Healthy or InstanceState.Unhealthy } recorded
+        && recorded.SpecVersion == run.SpecVersion && (recorded.Restart == run.Restart || (recorded.Restart == runtime.Assignment.Restart && runtime.IsUpToDate(run)));
 
     /// <summary>
     /// Nothing is running. Waits in this order: missing prerequisites, backoff, lease, a new check of the folder. Then starts the
     /// instance.
     /// </summary>
-    private static LocalStep Bring(InstanceFacts facts, Assignment order, VersionFacts version, OrderMark mark, long nowMs)
+    private static LocalStep StepWhenStopped(InstanceRuntime runtime, Assignment assignment, VersionInstallState version, AssignmentStamp stamp, long nowMs)
     {
-        if (IsDone(facts))
+        if (IsDone(runtime))
         {
-            return LocalStep.Say(InstanceState.Stopped, StatusNote.Done);
+            return LocalStep.Status(InstanceState.Stopped, StatusReason.Done);
         }
 
-        if (HasGivenUp(facts, order))
+        if (HasExhaustedRetries(runtime, assignment))
         {
-            return LocalStep.Say(InstanceState.GaveUp, facts.Crashes.Failures > 0 ? EndText(facts) : facts.Recorded!.Detail);
+            return LocalStep.Status(InstanceState.GaveUp, runtime.Crashes.Failures > 0 ? DescribeLastExit(runtime) : runtime.Recorded!.Detail);
         }
 
-        var step = Ahead(facts, version, nowMs)
-            ?? Folder(facts.Folder, nowMs)
-            ?? Configuration(facts)
-            ?? Version(version, nowMs)
-            ?? Pause(facts, nowMs)
-            ?? Lease(facts, order, mark, nowMs)
-            ?? RoleDiff.BeforeStart(facts)
-            ?? (nowMs >= facts.Folder.LookAtMs ? LocalStep.Wait.With(LocalAction.MakeFolder) : null)
-            ?? (facts.Crashes.IsLoop ? LocalStep.Say(InstanceState.CrashLoop, EndText(facts)) : LocalStep.Say(InstanceState.Starting, "")).With(LocalAction.Start);
-        return step is { State: not null, Detail: "" } ? step with { Detail = LastFailure(facts), Note = facts.Trouble?.Note ?? StatusNote.None } : step;
+        var step = InstallWhileWaiting(runtime, version, nowMs)
+            ?? WaitForFolder(runtime.Folder, nowMs)
+            ?? WaitForConfiguration(runtime)
+            ?? WaitForVersion(version, nowMs)
+            ?? WaitForBackoff(runtime, nowMs)
+            ?? WaitForLease(runtime, assignment, stamp, nowMs)
+            ?? RoleDiff.BeforeStart(runtime)
+            ?? (nowMs >= runtime.Folder.RecheckAtMs ? LocalStep.Wait.With(LocalAction.CreateFolder) : null)
+            ?? (runtime.Crashes.IsLoop ? LocalStep.Status(InstanceState.CrashLoop, DescribeLastExit(runtime)) : LocalStep.Status(InstanceState.Starting, "")).With(LocalAction.Start);
+        return step is { State: not null, Detail: "" } ? step with { Detail = LastFailure(runtime), Note = runtime.StartFailure?.Note ?? StatusReason.None } : step;
     }
 
     /// <summary>
     /// Whether a run-once instance has completed. Falls back to the cluster's record if the driver no longer knows the run.
     /// </summary>
-    public static bool IsDone(InstanceFacts facts) => facts.Order is { } order && RunOnce.IsOf(order.Spec) && facts is { IsIdle: true, AwaitsBoot: false }
-        && (facts.LastEnd is { End.Cause: RunEndCause.Exited } last && facts.Obeys(last) ? last.End!.ExitCode == 0 : RunOnce.IsDone(order, facts.Recorded));
+    public static bool IsDone(InstanceRuntime runtime) => runtime.Assignment is { } assignment && RunOnce.AppliesTo(assignment.Spec) && runtime is { IsIdle: true, AwaitsBoot: false }
+        && (runtime.LastEnd is { End.Cause: RunEndCause.Exited } last && runtime.IsUpToDate(last) ? last.End!.ExitCode == 0 : RunOnce.IsDone(assignment, runtime.Recorded));
 
     /// <summary>
     /// Whether a run-once instance has used up its retries. The cluster's record covers failures that this daemon has not seen.
     /// </summary>
-    private static bool HasGivenUp(InstanceFacts facts, Assignment order) => order.Spec.Restart.Retries is { } retries && RunOnce.IsOf(order.Spec) && facts is { IsIdle: true, AwaitsBoot: false }
-        && (facts.Crashes.Failures > retries || RunOnce.HasGivenUp(order, facts.Recorded));
+    private static bool HasExhaustedRetries(InstanceRuntime runtime, Assignment assignment) => assignment.Spec.Restart.Retries is { } retries && RunOnce.AppliesTo(assignment.Spec) && runtime is { IsIdle: true, AwaitsBoot: false }
+        && (runtime.Crashes.Failures > retries || RunOnce.HasFailedPermanently(assignment, runtime.Recorded));
 
     /// <summary>Installs the version while the folder is waiting for free space or for incoming data.</summary>
-    private static LocalStep? Ahead(InstanceFacts facts, VersionFacts version, long nowMs) =>
-        facts.Folder is { Stage: FolderStage.Failed, LookAtMs: var lookAtMs } && nowMs < lookAtMs && version.Stage is not (VersionStage.Ready or VersionStage.Failed) && Configuration(facts) is null
-            && Make(version, nowMs) is var making ? making with { WakeAtMs = Earlier(making.WakeAtMs, lookAtMs) } : null;
+    private static LocalStep? InstallWhileWaiting(InstanceRuntime runtime, VersionInstallState version, long nowMs) =>
+        runtime.Folder is { Stage: FolderStage.Failed, RecheckAtMs: var recheckAtMs } && nowMs < recheckAtMs && version.Stage is not (VersionStage.Ready or VersionStage.Failed) && WaitForConfiguration(runtime) is null
+            && InstallStep(version, nowMs) is var installing ? installing with { WakeAtMs = Earlier(installing.WakeAtMs, recheckAtMs) } : null;
 
-    private static LocalStep? Folder(FolderFacts folder, long nowMs) => folder.Stage switch
+    private static LocalStep? WaitForFolder(FolderStatus folder, long nowMs) => folder.Stage switch
     {
         FolderStage.Ready => null,
-        FolderStage.Making => LocalStep.Wait,
-        FolderStage.DataLost when nowMs < folder.LookAtMs => LocalStep.Say(InstanceState.DataLost, folder.Reason, folder.LookAtMs),
-        FolderStage.Failed when nowMs < folder.LookAtMs => LocalStep.Say(InstanceState.Failed, folder.Reason, folder.LookAtMs),
-        _ => LocalStep.Wait.With(LocalAction.MakeFolder),
+        FolderStage.Creating => LocalStep.Wait,
+        FolderStage.DataLost when nowMs < folder.RecheckAtMs => LocalStep.Status(InstanceState.DataLost, folder.Reason, folder.RecheckAtMs),
+        FolderStage.Failed when nowMs < folder.RecheckAtMs => LocalStep.Status(InstanceState.Failed, folder.Reason, folder.RecheckAtMs),
+        _ => LocalStep.Wait.With(LocalAction.CreateFolder),
     };
 
     /// <summary>No wake-up time is needed, because a new configuration arrives as an event.</summary>
-    private static LocalStep? Configuration(InstanceFacts facts) => facts.Configuration switch
+    private static LocalStep? WaitForConfiguration(InstanceRuntime runtime) => runtime.Configuration switch
     {
         null => LocalStep.Wait,
-        { Problem.Length: > 0 } configuration => LocalStep.Say(InstanceState.Failed, configuration.Problem) with { Note = configuration.ErrorCode },
+        { Error.Length: > 0 } configuration => LocalStep.Status(InstanceState.Failed, configuration.Error) with { Note = configuration.ErrorCode },
         _ => null,
     };
 
-    private static LocalStep? Version(VersionFacts version, long nowMs) => version.Stage == VersionStage.Ready ? null : Make(version, nowMs);
+    private static LocalStep? WaitForVersion(VersionInstallState version, long nowMs) => version.Stage == VersionStage.Ready ? null : InstallStep(version, nowMs);
 
-    private static LocalStep Make(VersionFacts version, long nowMs) => version.Stage switch
+    private static LocalStep InstallStep(VersionInstallState version, long nowMs) => version.Stage switch
     {
-        VersionStage.Making => LocalStep.Wait,
-        VersionStage.Fetching => LocalStep.Say(InstanceState.Fetching, ""),
-        VersionStage.Preparing => LocalStep.Say(InstanceState.Preparing, ""),
-        VersionStage.Releasing => LocalStep.Say(InstanceState.Preparing, StatusNote.Releasing),
-        VersionStage.Failed when version.RetryAtMs is not { } retryAt || nowMs < retryAt => LocalStep.Say(InstanceState.Failed, version.Reason, version.RetryAtMs),
-        _ => LocalStep.Wait.With(LocalAction.MakeVersion),
+        VersionStage.Checking => LocalStep.Wait,
+        VersionStage.Fetching => LocalStep.Status(InstanceState.Fetching, ""),
+        VersionStage.Preparing => LocalStep.Status(InstanceState.Preparing, ""),
+        VersionStage.Releasing => LocalStep.Status(InstanceState.Preparing, StatusReason.Releasing),
+        VersionStage.Failed when version.RetryAtMs is not { } retryAt || nowMs < retryAt => LocalStep.Status(InstanceState.Failed, version.Reason, version.RetryAtMs),
+        _ => LocalStep.Wait.With(LocalAction.InstallVersion),
     };
 
-    private static LocalStep? Pause(InstanceFacts facts, long nowMs)
+    private static LocalStep? WaitForBackoff(InstanceRuntime runtime, long nowMs)
     {
-        if (nowMs < facts.Crashes.NextAtMs)
+        if (nowMs < runtime.Crashes.NextAtMs)
         {
-            return LocalStep.Say(facts.Crashes.IsLoop ? InstanceState.CrashLoop : InstanceState.Backoff, EndText(facts), facts.Crashes.NextAtMs);
+            return LocalStep.Status(runtime.Crashes.IsLoop ? InstanceState.CrashLoop : InstanceState.Backoff, DescribeLastExit(runtime), runtime.Crashes.NextAtMs);
         }
 
-        return facts.Trouble is { } trouble && nowMs < trouble.RetryAtMs ? LocalStep.Say(InstanceState.Failed, trouble.Reason, trouble.RetryAtMs) with { Note = trouble.Note } : null;
+        return runtime.StartFailure is { } failure && nowMs < failure.RetryAtMs ? LocalStep.Status(InstanceState.Failed, failure.Reason, failure.RetryAtMs) with { Note = failure.Note } : null;
     }
 
     /// <summary>Returns a waiting step if a leased instance cannot start or become the primary yet, and otherwise null.</summary>
-    public static LocalStep? Lease(InstanceFacts facts, Assignment order, OrderMark mark, long nowMs)
+    public static LocalStep? WaitForLease(InstanceRuntime runtime, Assignment assignment, AssignmentStamp stamp, long nowMs)
     {
-        if (order.IsLeased && facts.Former is { } former && nowMs < former.EndBootMs)
+        if (assignment.IsLeased && runtime.PreviousLease is { } previous && nowMs < previous.EndBootMs)
         {
-            return LocalStep.Say(InstanceState.Pending, "waits for the expiry of the lease that this node held before it lost its data", former.EndBootMs);
+            return LocalStep.Status(InstanceState.Pending, "waits for the expiry of the lease that this node held before it lost its data", previous.EndBootMs);
         }
 
-        if (!order.IsLeased || facts.Lease?.IsFreshFor(mark, nowMs) == true)
+        if (!assignment.IsLeased || runtime.Lease?.IsFreshFor(stamp, nowMs) == true)
         {
             return null;
         }
 
-        return facts.LastEnd is { End.Cause: RunEndCause.Fenced } last && facts.IsOfOrder(last)
-            ? LocalStep.Say(InstanceState.Fenced, "its lease expired and it was killed; it starts again when the leader grants a new one")
-            : LocalStep.Say(InstanceState.Pending, "waits for the leader to grant its lease");
+        return runtime.LastEnd is { End.Cause: RunEndCause.Fenced } last && runtime.BelongsToAssignment(last)
+            ? LocalStep.Status(InstanceState.Fenced, "its lease expired and it was killed; it starts again when the leader grants a new one")
+            : LocalStep.Status(InstanceState.Pending, "waits for the leader to grant its lease");
     }
 
     /// <summary>
     /// Describes the previous failure, so that the status of a restarting instance shows why it restarts. Empty if there was
     /// none.
     /// </summary>
-    private static string LastFailure(InstanceFacts facts) => facts switch
+    private static string LastFailure(InstanceRuntime runtime) => runtime switch
     {
-        { Trouble: { } trouble } => $"the last start failed: {trouble.Reason}",
-        { Crashes.Within: [.., var crashedAt], LastEnd.End.EndedBootMs: var endedAt } when crashedAt == endedAt => $"the last run failed: {EndText(facts)}",
+        { StartFailure: { } failure } => $"the last start failed: {failure.Reason}",
+        { Crashes.RecentCrashes: [.., var crashedAt], LastEnd.End.EndedBootMs: var endedAt } when crashedAt == endedAt => $"the last run failed: {DescribeLastExit(runtime)}",
         _ => "",
     };
 
     /// <summary>The check error is not repeated if the last run failed with the same error.</summary>
-    private static string ChecksAwaited(InstanceFacts facts)
+    private static string ChecksAwaited(InstanceRuntime runtime)
     {
-        var (failure, problem) = (LastFailure(facts), facts.CheckProblem);
-        return problem.Length > 0 && failure.EndsWith(problem, StringComparison.Ordinal)
+        var (failure, error) = (LastFailure(runtime), runtime.CheckError);
+        return error.Length > 0 && failure.EndsWith(error, StringComparison.Ordinal)
             ? failure
-            : $"{(failure.Length > 0 ? $"{failure}; " : "")}its checks have not passed yet{(problem.Length > 0 ? $": {problem}" : "")}";
+            : $"{(failure.Length > 0 ? $"{failure}; " : "")}its checks have not passed yet{(error.Length > 0 ? $": {error}" : "")}";
     }
 
     /// <summary>Describes how the last run exited. The text is the same for each crash of the same kind, so that a crash loop is reported once.</summary>
-    public static string EndText(InstanceFacts facts)
+    public static string DescribeLastExit(InstanceRuntime runtime)
     {
-        if (facts is { Unwell: { } unwell, LastEnd: { End.Cause: RunEndCause.Stopped } last } && unwell.Run == last.Run)
+        if (runtime is { StoppedUnhealthy: { } unhealthy, LastEnd: { End.Cause: RunEndCause.Stopped } last } && unhealthy.Run == last.Run)
         {
-            return $"its checks failed, so it was stopped: {unwell.Detail}";
+            return $"its checks failed, so it was stopped: {unhealthy.Detail}";
         }
 
-        if (facts.LastEnd?.End is not { } end)
+        if (runtime.LastEnd?.End is not { } end)
         {
             return "it crashed repeatedly before this daemon started";
         }

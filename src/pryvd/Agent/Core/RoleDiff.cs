@@ -12,56 +12,56 @@ internal static class RoleDiff
     /// <summary>
     /// Returns the step for a run that is up to date except possibly for its role. Null if the role is correct.
     /// </summary>
-    public static LocalStep? Of(InstanceFacts facts, DriverInstance run, OrderMark mark, long nowMs)
+    public static LocalStep? NextStep(InstanceRuntime runtime, DriverInstance run, AssignmentStamp stamp, long nowMs)
     {
-        if (facts.Order!.Role == InstanceRole.Alone)
+        if (runtime.Assignment!.Role == InstanceRole.Alone)
         {
             return null;
         }
 
-        if (facts.Configuration is not { Role: { } role })
+        if (runtime.Configuration is not { Role: { } role })
         {
             // The run's health in its previous role says nothing about the new role.
-            return facts.Recorded is { } said && said.SpecVersion == run.SpecVersion ? LocalStep.Say(said.State, said.Detail) : LocalStep.Wait;
+            return runtime.Recorded is { } recorded && recorded.SpecVersion == run.SpecVersion ? LocalStep.Status(recorded.State, recorded.Detail) : LocalStep.Wait;
         }
 
-        var known = facts.Known.GetValueOrDefault(Configuration.OfRole);
-        if (role.Mark.Length == 0 || role.Mark == known)
+        var known = runtime.NotifiedHashes.GetValueOrDefault(Configuration.RoleKey);
+        if (role.Fingerprint.Length == 0 || role.Fingerprint == known)
         {
             return null;
         }
 
-        var what = role.Role == InstanceRole.Primary ? "becomes the primary" : $"follows {role.Primary!.Instance} from now on";
-        if (facts.Taking == role.Mark)
+        var transition = role.Role == InstanceRole.Primary ? "becomes the primary" : $"follows {role.Primary!.Instance} from now on";
+        if (runtime.PendingRole == role.Fingerprint)
         {
-            return LocalStep.Say(InstanceState.Starting, what);
+            return LocalStep.Status(InstanceState.Starting, transition);
         }
 
         var hook = role.Role == InstanceRole.Primary ? HookNames.Promote : HookNames.Follow;
-        return !RoleFacts.IsFollowing(known) || facts.Unfit == run.Run || !facts.Order.Spec.Hooks.ContainsKey(hook)
-            ? LocalStep.Say(InstanceState.Starting, $"restarts and {what}") with { Action = LocalAction.Stop, Run = run.Run }
-            : LocalDiff.Lease(facts, facts.Order, mark, nowMs) ?? LocalStep.Say(InstanceState.Starting, what).With(LocalAction.ChangeRole);
+        return !RoleInfo.IsFollowing(known) || runtime.RoleChangeFailedRun == run.Run || !runtime.Assignment.Spec.Hooks.ContainsKey(hook)
+            ? LocalStep.Status(InstanceState.Starting, $"restarts and {transition}") with { Action = LocalAction.Stop, Run = run.Run }
+            : LocalDiff.WaitForLease(runtime, runtime.Assignment, stamp, nowMs) ?? LocalStep.Status(InstanceState.Starting, transition).With(LocalAction.ChangeRole);
     }
 
     /// <summary>
     /// Returns the step that a follower needs before it starts, or null. Without a primary, it starts with the data that it
     /// copied earlier, so that it can be promoted.
     /// </summary>
-    public static LocalStep? BeforeStart(InstanceFacts facts)
+    public static LocalStep? BeforeStart(InstanceRuntime runtime)
     {
-        if (facts.Order!.Role != InstanceRole.Follower || facts.Configuration?.Role is not { } role)
+        if (runtime.Assignment!.Role != InstanceRole.Follower || runtime.Configuration?.Role is not { } role)
         {
             return null;
         }
 
         if (role.Primary is not { IsServing: true } primary)
         {
-            return RoleFacts.IsFollowing(facts.Known.GetValueOrDefault(Configuration.OfRole))
+            return RoleInfo.IsFollowing(runtime.NotifiedHashes.GetValueOrDefault(Configuration.RoleKey))
                 ? null
-                : LocalStep.Say(InstanceState.Pending, $"waits until its primary{(role.Primary is { } known ? $" {known.Instance}" : "")} is healthy");
+                : LocalStep.Status(InstanceState.Pending, $"waits until its primary{(role.Primary is { } known ? $" {known.Instance}" : "")} is healthy");
         }
 
-        return facts.Followed == role.Mark || facts.Order.Spec is not { Image: null, Hooks: var hooks } || !hooks.ContainsKey(HookNames.Follow) ? null
-            : LocalStep.Say(InstanceState.Preparing, $"copies its data from {primary.Instance}").With(facts.Taking == role.Mark ? LocalAction.None : LocalAction.Follow);
+        return runtime.SyncedRole == role.Fingerprint || runtime.Assignment.Spec is not { Image: null, Hooks: var hooks } || !hooks.ContainsKey(HookNames.Follow) ? null
+            : LocalStep.Status(InstanceState.Preparing, $"copies its data from {primary.Instance}").With(runtime.PendingRole == role.Fingerprint ? LocalAction.None : LocalAction.Follow);
     }
 }

@@ -10,7 +10,7 @@ namespace Pryvd.Agent.Core;
 /// </summary>
 public static class StatsdAddress
 {
-    public static string Of(InstanceId instance)
+    public static string For(InstanceId instance)
     {
         // FNV-1a.
         var hash = instance.ToString().Aggregate(2_166_136_261u, (hash, character) => unchecked((hash ^ character) * 16_777_619u));

@@ -11,7 +11,7 @@ namespace Pryvd.Agent.Core;
 /// <param name="Content">Hash of the artifact and its preparation, as 16 hexadecimal digits.</param>
 public sealed record VersionKey(string Component, long Version, string Content)
 {
-    public static VersionKey Of(Assignment assignment) => new(assignment.Instance.Component, assignment.RunVersion, ContentOf(assignment.Spec));
+    public static VersionKey For(Assignment assignment) => new(assignment.Instance.Component, assignment.RunVersion, ContentOf(assignment.Spec));
 
     public override string ToString() => $"{Component} version {Version}";
 
@@ -27,7 +27,7 @@ public sealed record VersionKey(string Component, long Version, string Content)
             source = $"{artifact.Sha256} {artifact.Format} {artifact.Name}";
         }
 
-        string[] parts =
+        string[] fields =
         [
             source,
             spec.UserAndGroup ?? "",
@@ -35,6 +35,6 @@ public sealed record VersionKey(string Component, long Version, string Content)
             "",
             .. spec.Prepare.Count == 0 ? [] : spec.Environment.OrderBy(v => v.Key, StringComparer.Ordinal).SelectMany(v => new[] { v.Key, v.Value }),
         ];
-        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', parts))))[..16];
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', fields))))[..16];
     }
 }

@@ -16,43 +16,43 @@ internal static class CopiedHome
     /// <summary>Creates the parent folder of the copy.</summary>
     /// <returns>The path of the copy, which may not exist yet.</returns>
     /// <exception cref="IOException">The folder could not be created.</exception>
-    public static string Begin(AgentPaths paths, InstanceId instance, long job)
+    public static string CreateStaging(AgentPaths paths, InstanceId instance, long job)
     {
-        var (copy, open) = (paths.Copied(instance, job), paths.Arriving(instance, job));
-        var closed = Path.GetDirectoryName(copy)!;
-        foreach (var folder in new[] { paths.Homes, Path.GetDirectoryName(closed)!, closed })
+        var (copy, legacyPath) = (paths.Copied(instance, job), paths.Staging(instance, job));
+        var privateParent = Path.GetDirectoryName(copy)!;
+        foreach (var folder in new[] { paths.Homes, Path.GetDirectoryName(privateParent)!, privateParent })
         {
             DurableFile.CreateFolder(folder);
         }
 
         // The copy was started by a daemon of version 0.2.
-        if (Directory.Exists(open) && !Directory.Exists(copy))
+        if (Directory.Exists(legacyPath) && !Directory.Exists(copy))
         {
-            CopyStore.Rename(open, copy);
+            CopyStore.Rename(legacyPath, copy);
         }
 
         // The link lets an operator watch the copy's progress from the homes folder.
-        if (FileFacts.OfPath(paths.CopyLink(instance, job)) is null)
+        if (FileStat.FromPath(paths.CopyLink(instance, job)) is null)
         {
-            File.CreateSymbolicLink(paths.CopyLink(instance, job), Path.GetRelativePath(Path.GetDirectoryName(closed)!, copy));
+            File.CreateSymbolicLink(paths.CopyLink(instance, job), Path.GetRelativePath(Path.GetDirectoryName(privateParent)!, copy));
         }
 
         return copy;
     }
 
     /// <summary>Returns the copy that becomes the home under this assignment, or null.</summary>
-    public static string? Of(AgentPaths paths, Assignment order) => order.HomeJob == 0 || order.HomeFrom > 0 ? null
-        : new[] { paths.Copied(order.Instance, order.HomeJob), paths.Arriving(order.Instance, order.HomeJob), new StandbyFolder(paths.Standby(order.Instance)).TakenBy(order.HomeJob) }.FirstOrDefault(Directory.Exists);
+    public static string? Find(AgentPaths paths, Assignment assignment) => assignment.HomeJob == 0 || assignment.HomeFrom > 0 ? null
+        : new[] { paths.Copied(assignment.Instance, assignment.HomeJob), paths.Staging(assignment.Instance, assignment.HomeJob), new StandbyFolder(paths.Standby(assignment.Instance)).TakenBy(assignment.HomeJob) }.FirstOrDefault(Directory.Exists);
 
     /// <summary>
     /// Returns the snapshots that backups have made of the home that is or contains the folder. Files that have not changed for a
     /// long time are hard links to the originals there.
     /// </summary>
-    public static IEnumerable<string> Beside(string folder)
+    public static IEnumerable<string> BackupSnapshotsOf(string folder)
     {
-        for (var (at, level) = (folder, 0); level < LevelsOfPart && Path.GetDirectoryName(at) is { } above; (at, level) = (above, level + 1))
+        for (var (at, level) = (folder, 0); level < LevelsOfPart && Path.GetDirectoryName(at) is { } parent; (at, level) = (parent, level + 1))
         {
-            foreach (var copy in Directory.GetDirectories(above, $"{Path.GetFileName(at)}{AgentPaths.ArrivingMark}*"))
+            foreach (var copy in Directory.GetDirectories(parent, $"{Path.GetFileName(at)}{AgentPaths.StagingSuffix}*"))
             {
                 yield return copy;
             }

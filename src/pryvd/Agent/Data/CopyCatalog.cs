@@ -20,7 +20,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     public AgentPaths Paths => paths;
 
     public static CopyCatalog Of(ClusterSession session) =>
-        new(new AgentPaths(Path.GetFullPath(session.Parts.Folder.Path)), session.ClusterId, new NodeId(session.NodeId));
+        new(new AgentPaths(Path.GetFullPath(session.Context.Folder.Path)), session.ClusterId, new NodeId(session.NodeId));
 
     /// <summary>Reads the role from the name of a folder alone.</summary>
     /// <param name="folder">The path below <c>homes</c>.</param>
@@ -48,10 +48,10 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
         return (name.Groups["suffix"].Value, hasNumber) switch
         {
             ("", false) => copy with { Role = CopyRole.Home },
-            (AgentPaths.StandbyMark, false) => copy with { Role = CopyRole.Standby },
-            (AgentPaths.ArrivingMark or AgentPaths.CopyingMark, true) => copy with { Role = CopyRole.Staging, Job = number },
-            (AgentPaths.DepartedMark, true) => copy with { Role = CopyRole.Retired, Reason = CopyReason.Moved, Job = number },
-            (AgentPaths.FormerMark, true) => copy with { Role = CopyRole.Retired, Reason = CopyReason.Replaced },
+            (AgentPaths.StandbySuffix, false) => copy with { Role = CopyRole.Standby },
+            (AgentPaths.StagingSuffix or AgentPaths.CopyingSuffix, true) => copy with { Role = CopyRole.Staging, Job = number },
+            (AgentPaths.MovedSuffix, true) => copy with { Role = CopyRole.Retired, Reason = CopyReason.Moved, Job = number },
+            (AgentPaths.RetiredSuffix, true) => copy with { Role = CopyRole.Retired, Reason = CopyReason.Replaced },
             _ => orphan,
         };
     }
@@ -103,7 +103,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
         try
         {
             // A move keeps a link to its staging copy beside the homes. The staging copy has a record of its own.
-            if (FileFacts.OfPath(path) is not { } facts || (!facts.IsFolder && CopyLinkName().IsMatch(folder)))
+            if (FileStat.FromPath(path) is not { } facts || (!facts.IsFolder && CopyLinkName().IsMatch(folder)))
             {
                 return [];
             }
@@ -143,8 +143,8 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
 
     private List<DataCopy> ReadStandby(DataCopy copy, StandbyFolder folder)
     {
-        var whole = folder.Whole;
-        var expiresMs = folder.KeptUntil?.ToUnixTimeMilliseconds();
+        var whole = folder.Complete;
+        var expiresMs = folder.ExpiresAt?.ToUnixTimeMilliseconds();
         var standby = copy with
         {
             Tree = whole?.Tree ?? "",
@@ -189,7 +189,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
             HasMarker = true,
             HomeJob = marker.Job,
             Generation = marker.Generation,
-            Lineage = marker.Line.ToUnixTimeMilliseconds(),
+            Lineage = marker.Lineage.ToUnixTimeMilliseconds(),
         };
     }
 

@@ -134,7 +134,7 @@ internal sealed class CopyRetention(CopyCatalog catalog)
         }
         else if (copy.Role == CopyRole.Standby)
         {
-            new StandbyFolder(PathOf(copy)).Keep(next.ExpiresMs is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : null);
+            new StandbyFolder(PathOf(copy)).SetExpiry(next.ExpiresMs is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : null);
         }
         else
         {

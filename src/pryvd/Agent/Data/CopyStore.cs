@@ -33,7 +33,7 @@ internal static class CopyStore
     }
 
     /// <summary>Deletes a working folder in place. For a copy that could be used later, call <see cref="Discard"/>.</summary>
-    public static void Delete(string folder) => WholeFolder.Delete(folder);
+    public static void Delete(string folder) => DirectoryTree.Delete(folder);
 
     /// <summary>Renames a folder to the first free name that consists of the prefix and a number.</summary>
     /// <returns>The new path.</returns>
@@ -56,7 +56,7 @@ internal static class CopyStore
     public static string? PutAside(string folder, string? home = null)
     {
         var hasContent = Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder).Any();
-        return hasContent ? RenameToFree(folder, (home ?? folder) + AgentPaths.FormerMark) : null;
+        return hasContent ? RenameToFree(folder, (home ?? folder) + AgentPaths.RetiredSuffix) : null;
     }
 
     /// <summary>Renames a home and stores its retention. The retention is stored first, so a crash cannot lose it.</summary>
@@ -117,20 +117,20 @@ internal static class CopyStore
                 return folder;
             case CopyRole.PreUpdate:
                 var standby = new StandbyFolder(folder);
-                var isShared = standby.Whole?.Tree == copy.Tree;
+                var isShared = standby.Complete?.Tree == copy.Tree;
                 var trash = isShared ? null : RenameToFree(standby.TreeOf(copy.Tree), folder + TrashSuffix);
                 if (!isShared)
                 {
                     File.Delete(standby.FilesOf(copy.Tree));
                 }
 
-                standby.KeepNothing();
+                standby.ReleasePreUpdateCopy();
                 return trash;
             case CopyRole.Staging:
                 File.Delete(paths.CopyLink(copy.Instance!.Value, copy.Job));
                 break;
             case CopyRole.Home:
-                new FormerOwners(folder).Forget();
+                new OriginalOwners(folder).Discard();
                 break;
         }
 
@@ -151,7 +151,7 @@ internal static class CopyStore
 
     private static void WriteTerms(string folder, string finalPath, RetentionTerms terms)
     {
-        var inode = (FileFacts.OfPath(folder) ?? throw new DirectoryNotFoundException($"{folder} does not exist.")).Inode;
+        var inode = (FileStat.FromPath(folder) ?? throw new DirectoryNotFoundException($"{folder} does not exist.")).Inode;
         new RetentionRecord(inode, terms).Write(finalPath);
         if (HomeMarker.TryRead(folder) is { } marker)
         {

@@ -15,17 +15,17 @@ internal sealed partial class HomeFolders
     /// EXDEV: a rename across disks, or across mounts of the same disk. systemd gives the daemon a separate mount of the data
     /// folder.
     /// </summary>
-    private const int OtherDisk = 18;
+    private const int CrossDeviceError = 18;
 
     /// <summary>Gives the instance an empty home.</summary>
     /// <returns>The folder to which existing files without a marker were moved, or null if there were none.</returns>
     /// <exception cref="IOException">The home has its data, or cannot be created.</exception>
-    public string? Forget(Assignment order)
+    public string? ResetToEmpty(Assignment assignment)
     {
-        RequireLost(order);
-        var aside = CopyStore.PutAside(paths.Home(order.Instance));
-        Make(order with { HomeMade = false });
-        return aside;
+        RequireLost(assignment);
+        var retired = CopyStore.PutAside(paths.Home(assignment.Instance));
+        Ensure(assignment with { HomeMade = false });
+        return retired;
     }
 
     /// <summary>Moves a local folder into place as the instance's home.</summary>
@@ -34,9 +34,9 @@ internal sealed partial class HomeFolders
     /// <param name="marker">The folder's marker from <see cref="MarkerOf"/>, which gives the age of the data.</param>
     /// <exception cref="IOException">The home already has data, the folder cannot be adopted, or a disk operation
     /// failed.</exception>
-    public void Adopt(Assignment order, string from, Func<InstanceId, bool> isHome, HomeMarker? marker)
+    public void Adopt(Assignment assignment, string from, Func<InstanceId, bool> isHome, HomeMarker? marker)
     {
-        var (source, home) = (RequireAdoptable(order, from, isHome), paths.Home(order.Instance));
+        var (source, home) = (RequireAdoptable(assignment, from, isHome), paths.Home(assignment.Instance));
         if (source != home)
         {
             if (HomeMarker.Read(home) is not null)
@@ -49,22 +49,22 @@ internal sealed partial class HomeFolders
         }
 
         // The data may come from another machine with different user ids.
-        ArrivedOwners.Settle(home, order);
+        OwnershipMapper.Remap(home, assignment);
 
         // The data may come from a backup that was taken while writes were frozen.
-        new HeldNotes(paths).Write(order.Instance);
-        HomeMarker.OfReturned(clusterId, order, clock.GetUtcNow(), marker).Write(home);
-        Make(order with { HomeMade = true });
+        new PendingThaws(paths).Write(assignment.Instance);
+        HomeMarker.ForRestoredCopy(clusterId, assignment, clock.GetUtcNow(), marker).Write(home);
+        Ensure(assignment with { HomeMade = true });
     }
 
     /// <summary>Checks that <see cref="Adopt"/> would accept the folder, without changing anything.</summary>
     /// <returns>The folder's normalized path.</returns>
     /// <exception cref="IOException">The instance has its data, or the folder cannot be adopted.</exception>
-    public string RequireAdoptable(Assignment order, string from, Func<InstanceId, bool> isHome)
+    public string RequireAdoptable(Assignment assignment, string from, Func<InstanceId, bool> isHome)
     {
-        RequireLost(order);
-        ArrivedOwners.Require(order);
-        var (source, home) = (Path.TrimEndingDirectorySeparator(Path.GetFullPath(from)), paths.Home(order.Instance));
+        RequireLost(assignment);
+        OwnershipMapper.RequireUsers(assignment);
+        var (source, home) = (Path.TrimEndingDirectorySeparator(Path.GetFullPath(from)), paths.Home(assignment.Instance));
         if (!Directory.Exists(source) || new DirectoryInfo(source).LinkTarget is not null)
         {
             throw new IOException($"{source} is not a folder on this node{(Path.Exists(source) ? "; name the folder itself, not a file or a link" : "")}.");
@@ -72,8 +72,8 @@ internal sealed partial class HomeFolders
 
         if (source != home)
         {
-            RequireFree(source, isHome);
-            RequireNoOtherNodes(order, source);
+            RequireUnused(source, isHome);
+            RequireNotOwnedByOtherNode(assignment, source);
         }
 
         return source;
@@ -83,20 +83,20 @@ internal sealed partial class HomeFolders
     /// Returns the folder's marker if it belongs to this instance, and otherwise null. A marker of another instance or cluster
     /// says nothing about this instance's removed users.
     /// </summary>
-    public HomeMarker? MarkerOf(Assignment order, string folder) =>
-        HomeMarker.TryRead(folder) is { } marker && marker.ClusterId == clusterId && InstanceId.TryParse(marker.Instance, out var owner) && owner.First == order.Instance.First ? marker : null;
+    public HomeMarker? MarkerOf(Assignment assignment, string folder) =>
+        HomeMarker.TryRead(folder) is { } marker && marker.ClusterId == clusterId && InstanceId.TryParse(marker.Instance, out var owner) && owner.First == assignment.Instance.First ? marker : null;
 
     /// <exception cref="IOException">The instance has its data or keeps none, so there is nothing to decide.</exception>
-    public void RequireLost(Assignment order)
+    public void RequireLost(Assignment assignment)
     {
-        if (!order.Spec.KeepsData)
+        if (!assignment.Spec.KeepsData)
         {
-            throw new IOException($"{order.Instance} keeps no data: its component has 'home: anywhere', and each start elsewhere begins with an empty folder.");
+            throw new IOException($"{assignment.Instance} keeps no data: its component has 'home: anywhere', and each start elsewhere begins with an empty folder.");
         }
 
-        if (HomeMarker.Read(paths.Home(order.Instance)) is { } marker && marker.IsHomeOf(order))
+        if (HomeMarker.Read(paths.Home(assignment.Instance)) is { } marker && marker.IsHomeOf(assignment))
         {
-            throw new IOException($"{order.Instance} already has its data in {paths.Home(order.Instance)}; nothing was changed. To replace that data, stop the component and move the folder away first.");
+            throw new IOException($"{assignment.Instance} already has its data in {paths.Home(assignment.Instance)}; nothing was changed. To replace that data, stop the component and move the folder away first.");
         }
     }
 
@@ -104,13 +104,13 @@ internal sealed partial class HomeFolders
     /// Rejects folders that the machine, this node or another instance uses. Within the data folder, only orphaned homes can be
     /// adopted.
     /// </summary>
-    private void RequireFree(string source, Func<InstanceId, bool> isHome)
+    private void RequireUnused(string source, Func<InstanceId, bool> isHome)
     {
         var isOfMachine = Path.GetDirectoryName(source) is null or "/" || paths.Data.StartsWith($"{source}/", StringComparison.Ordinal);
         var isOfNode = $"{source}/".StartsWith($"{paths.Data}/", StringComparison.Ordinal);
-        var isLeftHome = Path.GetDirectoryName(Path.GetDirectoryName(source)) == paths.Homes
+        var isOrphanedHome = Path.GetDirectoryName(Path.GetDirectoryName(source)) == paths.Homes
             && !(InstanceId.TryParse(Path.GetRelativePath(paths.Homes, source), out var instance) && isHome(instance));
-        if (isOfMachine || (isOfNode && !isLeftHome))
+        if (isOfMachine || (isOfNode && !isOrphanedHome))
         {
             throw new IOException($"{source} is in use by the machine, pryvd or another instance; nothing was changed.");
         }
@@ -120,14 +120,14 @@ internal sealed partial class HomeFolders
     /// Several daemons can share a machine, and another daemon's instances may be running in its data folder. From such a folder
     /// only this instance's own home can be adopted, which allows recovery from a previous data folder of this node.
     /// </summary>
-    private void RequireNoOtherNodes(Assignment order, string source)
+    private void RequireNotOwnedByOtherNode(Assignment assignment, string source)
     {
-        for (var above = source; above is not null; above = Path.GetDirectoryName(above))
+        for (var parent = source; parent is not null; parent = Path.GetDirectoryName(parent))
         {
-            if (above != paths.Data && File.Exists(DataFolder.Of(above, null).LocalPath) && source != new AgentPaths(above).Home(order.Instance))
+            if (parent != paths.Data && File.Exists(DataFolder.Create(parent, null).LocalPath) && source != new AgentPaths(parent).Home(assignment.Instance))
             {
-                var copy = $"{paths.Home(order.Instance)}.copy";
-                throw new IOException($"{source} belongs to another node, whose data folder is {above}; nothing was changed. To use a copy of it, run 'cp -aT {source} {copy}' and pass {copy} with --from.");
+                var copy = $"{paths.Home(assignment.Instance)}.copy";
+                throw new IOException($"{source} belongs to another node, whose data folder is {parent}; nothing was changed. To use a copy of it, run 'cp -aT {source} {copy}' and pass {copy} with --from.");
             }
         }
     }
@@ -150,9 +150,9 @@ internal sealed partial class HomeFolders
         {
             CopyStore.Rename(source, home);
         }
-        catch (IOException failure) when ((failure.HResult & 0xffff) == OtherDisk)
+        catch (IOException failure) when ((failure.HResult & 0xffff) == CrossDeviceError)
         {
-            throw new IOException(FileFacts.OfPath(source)?.Device == FileFacts.OfPath(Path.GetDirectoryName(home)!)?.Device
+            throw new IOException(FileStat.FromPath(source)?.Device == FileStat.FromPath(Path.GetDirectoryName(home)!)?.Device
                 ? $"The daemon can only move folders that are already in {paths.Data}. Move it there with 'mv -T {source} {home}.copy', which is instant, and then pass {home}.copy with --from."
                 : $"{source} is on a different disk than {home}. Copy it with 'cp -aT {source} {home}.copy', and then pass {home}.copy with --from.");
         }

@@ -19,106 +19,106 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private static readonly string[] Shared = ["components", "files", "homes", "scratch"];
 
-    private const UnixFileMode Passable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    private const UnixFileMode Traversable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     /// <summary>The maximum that the leader accepts in a report.</summary>
-    private const int MostListed = 10_000;
+    private const int MaxListedHomes = 10_000;
 
     private List<string>? _marked;
-    private HomeList _homes = HomeList.Unread;
+    private HomeList _homes = HomeList.NotScanned;
 
     /// <summary>Ensures that the instance's folder exists and belongs to the instance.</summary>
     /// <returns>A warning about data that was already there, or null.</returns>
     /// <exception cref="DataLostException">The home was created earlier, but its marker is missing.</exception>
     /// <exception cref="IOException">The folder cannot be created, or belongs to another cluster.</exception>
-    public string? Make(Assignment order)
+    public string? Ensure(Assignment assignment)
     {
-        if (order.Whole is { } whole)
+        if (assignment.Parent is { } parent)
         {
-            return MakePart(order, whole with { HomeMade = order.HomeMade });
+            return EnsurePart(assignment, parent with { HomeMade = assignment.HomeMade });
         }
 
-        var folder = paths.DataOf(order);
-        var isNew = !Directory.Exists(folder) && CopiedHome.Of(paths, order) is null;
-        var aside = order.Spec.KeepsData ? MakeHome(order, folder) : null;
+        var folder = paths.DataOf(assignment);
+        var isNew = !Directory.Exists(folder) && CopiedHome.Find(paths, assignment) is null;
+        var retired = assignment.Spec.KeepsData ? EnsureHome(assignment, folder) : null;
 
         // The user is looked up after the home exists, so that an instance whose user is missing here can still be moved to a
         // node that has the user.
-        var account = order.Spec is { User: { } user, Image: null } ? UserAccount.Find(user) : null;
+        var account = assignment.Spec is { User: { } user, Image: null } ? UserAccount.Find(user) : null;
         if (account is not null)
         {
-            OpenWays(paths.Data, $"{paths.Homes}/{order.Instance.Component}", $"{paths.Scratches}/{order.Instance.Component}");
+            AllowTraversal(paths.Data, $"{paths.Homes}/{assignment.Instance.Component}", $"{paths.Scratches}/{assignment.Instance.Component}");
         }
 
         Directory.CreateDirectory(folder, OwnerOnly);
-        if (order.Spec.Image is not null)
+        if (assignment.Spec.Image is not null)
         {
-            Close(folder);
+            RestrictToRoot(folder);
         }
         else if (isNew)
         {
-            new FormerOwners(folder).Forget();
-            account?.Own(folder, withContents: false);
+            new OriginalOwners(folder).Discard();
+            account?.Chown(folder, recursive: false);
         }
         else
         {
-            OwnedHome.Settle(folder, account, order.Spec.KeepsData ? HomeMarker.Read(folder) : null);
+            HomeOwnership.Ensure(folder, account, assignment.Spec.KeepsData ? HomeMarker.Read(folder) : null);
         }
 
-        return aside;
+        return retired;
     }
 
     /// <summary>
     /// The home itself is owned by root, and each part has folders inside it. A container's folders are created at its start;
     /// those of other parts are created here.
     /// </summary>
-    private string? MakePart(Assignment order, Assignment whole)
+    private string? EnsurePart(Assignment assignment, Assignment parent)
     {
-        var root = paths.RootOf(order);
-        var aside = whole.Spec.KeepsData ? MakeHome(whole, root) : null;
+        var root = paths.RootOf(assignment);
+        var retired = parent.Spec.KeepsData ? EnsureHome(parent, root) : null;
         Directory.CreateDirectory(root, OwnerOnly);
-        Close(root);
-        if (whole.Spec.Parts.Any(part => part is { Image: null, User: not null }))
+        RestrictToRoot(root);
+        if (parent.Spec.Parts.Any(part => part is { Image: null, User: not null }))
         {
-            OpenWays(paths.Data, Path.GetDirectoryName(root)!);
-            Pass(root);
+            AllowTraversal(paths.Data, Path.GetDirectoryName(root)!);
+            MakeTraversable(root);
         }
 
-        if (order.Spec.Image is null)
+        if (assignment.Spec.Image is null)
         {
-            MakeOwn(root, paths.DataOf(order), order.Spec.User is { } user ? UserAccount.Find(user) : null, isItsAlone: !order.Spec.Folders.ContainsKey(""));
+            EnsurePartFolder(root, paths.DataOf(assignment), assignment.Spec.User is { } user ? UserAccount.Find(user) : null, isExclusive: !assignment.Spec.Folders.ContainsKey(""));
         }
 
-        return aside;
+        return retired;
     }
 
-    /// <param name="isItsAlone">False for a named folder, which other parts may write to as different users. Its owner is set
+    /// <param name="isExclusive">False for a named folder, which other parts may write to as different users. Its owner is set
     /// only at creation.</param>
-    private static void MakeOwn(string root, string folder, UserAccount? account, bool isItsAlone)
+    private static void EnsurePartFolder(string root, string folder, UserAccount? account, bool isExclusive)
     {
-        var above = Path.GetDirectoryName(folder)!;
-        if (above != root)
+        var parent = Path.GetDirectoryName(folder)!;
+        if (parent != root)
         {
-            Directory.CreateDirectory(above, OwnerOnly);
-            RequireOwnFolder(above);
+            Directory.CreateDirectory(parent, OwnerOnly);
+            RequireNoForeignLink(parent);
             if (Libc.EffectiveUser() == 0)
             {
-                UserAccount.Root.Own(above, withContents: false);
+                UserAccount.Root.Chown(parent, recursive: false);
             }
 
-            Pass(above);
+            MakeTraversable(parent);
         }
 
         var isNew = !Directory.Exists(folder);
         Directory.CreateDirectory(folder, OwnerOnly);
-        RequireOwnFolder(folder);
+        RequireNoForeignLink(folder);
         if (isNew)
         {
-            account?.Own(folder, withContents: false);
+            account?.Chown(folder, recursive: false);
         }
-        else if (isItsAlone)
+        else if (isExclusive)
         {
-            OwnedHome.Settle(folder, account, marker: null);
+            HomeOwnership.Ensure(folder, account, marker: null);
         }
     }
 
@@ -126,9 +126,9 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     /// Before the component had parts, its program could have placed links here. Root follows only links that root owns.
     /// </summary>
     /// <exception cref="IOException">The path is a link owned by another user.</exception>
-    private static void RequireOwnFolder(string folder)
+    private static void RequireNoForeignLink(string folder)
     {
-        if (Libc.EffectiveUser() == 0 && FileFacts.OfPath(folder) is { IsFolder: false, Owner: not 0 })
+        if (Libc.EffectiveUser() == 0 && FileStat.FromPath(folder) is { IsFolder: false, Owner: not 0 })
         {
             throw new IOException($"{folder} is a link that an earlier program of the instance created, and pryvd does not follow it. Delete the link.");
         }
@@ -147,10 +147,10 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
                 : [];
             if (_marked is null || !marked.SequenceEqual(_marked))
             {
-                (_marked, _homes) = (marked, Listed([.. marked.Select(HomeAt).OfType<InstanceId>().Take(MostListed)]));
+                (_marked, _homes) = (marked, ToHomeList([.. marked.Select(HomeAt).OfType<InstanceId>().Take(MaxListedHomes)]));
             }
         }
-        catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             // Folders are being moved, or the disk is failing. The previous list is kept until the next scan, so that no data is
             // reported as missing.
@@ -159,7 +159,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         return _homes;
     }
 
-    private static HomeList Listed(IReadOnlyList<InstanceId> homes) => homes.Count == 0
+    private static HomeList ToHomeList(IReadOnlyList<InstanceId> homes) => homes.Count == 0
         ? HomeList.Empty
         : new HomeList(BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', homes)))), homes);
 
@@ -174,7 +174,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         {
             return HomeMarker.Read(folder) is { } marker && marker.ClusterId == clusterId && marker.Instance == instance.ToString() ? instance : null;
         }
-        catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             return instance;
         }
@@ -185,25 +185,25 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     /// starting on a home, copying it or backing it up.
     /// </summary>
     /// <exception cref="IOException">The marker cannot be read.</exception>
-    public static string? Problem(Assignment order, string folder) => Problem(order, folder, HomeMarker.Read(folder));
+    public static string? FindDataError(Assignment assignment, string folder) => FindDataError(assignment, folder, HomeMarker.Read(folder));
 
-    private static string? Problem(Assignment order, string folder, HomeMarker? marker)
+    private static string? FindDataError(Assignment assignment, string folder, HomeMarker? marker)
     {
         if (marker is { FilledBy: { } filling })
         {
             return $"{folder} does not have all its data yet: {filling}.";
         }
 
-        if (marker is not null && marker.IsHomeOf(order))
+        if (marker is not null && marker.IsHomeOf(assignment))
         {
             return null;
         }
 
-        return marker?.Job >= order.HomeJob
-            ? $"{folder} is from an old disk that this node restarted with, and newer data may exist. Continue {order.Instance} {(order.Standby is null ? "" : $"from its standby with 'pryvd component failover {order.Instance}', ")}"
-                + $"from its last backup with 'pryvd backup restore {order.Instance}', or from this data with 'pryvd component adopt {order.Instance} --from {folder}'."
-            : $"{folder} {(marker is null ? $"does not exist or lacks its marker {HomeMarker.FileName}" : $"is an older copy, from before job {order.HomeJob} moved the data here")}. Bring the folder or its disk back and {order.Instance} continues; or give it another folder of this node with "
-                + $"'pryvd component adopt {order.Instance} --from FOLDER', restore a backup with 'pryvd backup restore {order.Instance}', or start it empty with 'pryvd component forget-data {order.Instance}'.";
+        return marker?.Job >= assignment.HomeJob
+            ? $"{folder} is from an old disk that this node restarted with, and newer data may exist. Continue {assignment.Instance} {(assignment.Standby is null ? "" : $"from its standby with 'pryvd component failover {assignment.Instance}', ")}"
+                + $"from its last backup with 'pryvd backup restore {assignment.Instance}', or from this data with 'pryvd component adopt {assignment.Instance} --from {folder}'."
+            : $"{folder} {(marker is null ? $"does not exist or lacks its marker {HomeMarker.FileName}" : $"is an older copy, from before job {assignment.HomeJob} moved the data here")}. Bring the folder or its disk back and {assignment.Instance} continues; or give it another folder of this node with "
+                + $"'pryvd component adopt {assignment.Instance} --from FOLDER', restore a backup with 'pryvd backup restore {assignment.Instance}', or start it empty with 'pryvd component forget-data {assignment.Instance}'.";
     }
 
     /// <summary>Deletes the scratch folder of an instance that is no longer assigned to this node.</summary>
@@ -213,7 +213,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         if (Directory.Exists(paths.Scratch(instance)))
         {
             CopyStore.Delete(paths.Scratch(instance));
-            new FormerOwners(paths.Scratch(instance)).Forget();
+            new OriginalOwners(paths.Scratch(instance)).Discard();
         }
 
         return Directory.Exists(paths.Home(instance)) ? paths.Home(instance) : null;
@@ -222,7 +222,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     /// <summary>
     /// Lets other users traverse the data folder to reach their own folders, without being able to list or read anything else.
     /// </summary>
-    public static void OpenWays(string data, params ReadOnlySpan<string> below)
+    public static void AllowTraversal(string data, params ReadOnlySpan<string> below)
     {
         foreach (var file in new DirectoryInfo(data).GetFiles())
         {
@@ -234,12 +234,12 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             folder.UnixFileMode &= OwnerOnly;
         }
 
-        Pass(data);
+        MakeTraversable(data);
         foreach (var folder in below)
         {
             Directory.CreateDirectory(folder);
-            Pass(Path.GetDirectoryName(folder)!);
-            Pass(folder);
+            MakeTraversable(Path.GetDirectoryName(folder)!);
+            MakeTraversable(folder);
         }
     }
 
@@ -247,43 +247,43 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     /// Root creates a container's folders inside the home, so no other user may enter it. The home may previously have belonged
     /// to a program's user.
     /// </summary>
-    private static void Close(string folder)
+    private static void RestrictToRoot(string folder)
     {
         if (Libc.EffectiveUser() == 0)
         {
-            UserAccount.Root.Own(folder, withContents: false);
+            UserAccount.Root.Chown(folder, recursive: false);
             File.SetUnixFileMode(folder, OwnerOnly);
         }
     }
 
-    private static void Pass(string folder) => File.SetUnixFileMode(folder, Passable);
+    private static void MakeTraversable(string folder) => File.SetUnixFileMode(folder, Traversable);
 
-    private string? MakeHome(Assignment order, string folder)
+    private string? EnsureHome(Assignment assignment, string folder)
     {
-        var former = Arrive(order);
+        var warning = InstallCopiedHome(assignment);
         var marker = HomeMarker.Read(folder);
-        if (marker is not null && (marker.ClusterId != clusterId || marker.Instance != order.Instance.ToString()))
+        if (marker is not null && (marker.ClusterId != clusterId || marker.Instance != assignment.Instance.ToString()))
         {
             throw new IOException(
-                $"{folder} contains the data of {marker.Instance} of cluster {marker.ClusterId}. It was not changed; move it away if {order.Instance} should run here.");
+                $"{folder} contains the data of {marker.Instance} of cluster {marker.ClusterId}. It was not changed; move it away if {assignment.Instance} should run here.");
         }
 
         if (marker?.FilledBy is not null)
         {
-            throw new IOException(Problem(order, folder, marker));
+            throw new IOException(FindDataError(assignment, folder, marker));
         }
 
-        if (marker is { Generation: HomeMarker.NoOrderYet })
+        if (marker is { Generation: HomeMarker.NoAssignmentYet })
         {
-            marker = marker with { Generation = order.Generation, Job = order.HomeJob };
+            marker = marker with { Generation = assignment.Generation, Job = assignment.HomeJob };
             marker.Write(folder);
         }
 
-        if ((order.HomeMade || marker is not null) && Problem(order, folder, marker) is { } lost)
+        if ((assignment.HomeMade || marker is not null) && FindDataError(assignment, folder, marker) is { } lost)
         {
             // A separately mounted disk may be newer than the node's disk, so this is not reported as data loss, which would let
             // the standby take over automatically.
-            if (marker?.Generation < order.HomeFrom && FileFacts.OfPath(folder) is { IsMountPoint: true })
+            if (marker?.Generation < assignment.HomeFrom && FileStat.FromPath(folder) is { IsMountPoint: true })
             {
                 throw new IOException(lost);
             }
@@ -291,22 +291,22 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             throw new DataLostException(lost);
         }
 
-        if (order.HomeMade)
+        if (assignment.HomeMade)
         {
-            return former;
+            return warning;
         }
 
         if (marker is not null)
         {
-            return marker.Generation == order.Generation ? null : $"{order.Instance} continues with the data that an earlier {order.Instance} left in {folder}.";
+            return marker.Generation == assignment.Generation ? null : $"{assignment.Instance} continues with the data that an earlier {assignment.Instance} left in {folder}.";
         }
 
-        var aside = CopyStore.PutAside(folder);
+        var retired = CopyStore.PutAside(folder);
         DurableFile.CreateFolder(paths.Homes);
         DurableFile.CreateFolder(Path.GetDirectoryName(folder)!);
         DurableFile.CreateFolder(folder);
-        HomeMarker.Write(folder, clusterId, order, clock.GetUtcNow());
-        return aside is null ? null : $"{order.Instance}: files without a marker were in its way and are in {aside} now; 'pryvd data list' shows when they expire.";
+        HomeMarker.Write(folder, clusterId, assignment, clock.GetUtcNow());
+        return retired is null ? null : $"{assignment.Instance}: files without a marker were in its way and are in {retired} now; 'pryvd data list' shows when they expire.";
     }
 
     /// <summary>
@@ -314,35 +314,35 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     /// marked as a home.
     /// </summary>
     /// <returns>A warning about data that was moved aside, or null.</returns>
-    private string? Arrive(Assignment order)
+    private string? InstallCopiedHome(Assignment assignment)
     {
-        var folder = paths.Home(order.Instance);
-        if (CopiedHome.Of(paths, order) is not { } copied)
+        var folder = paths.Home(assignment.Instance);
+        if (CopiedHome.Find(paths, assignment) is not { } copied)
         {
             return null;
         }
 
         // An older disk can still contain the copy after an operator has made a decision about the home.
-        if (HomeMarker.TryRead(folder) is { } present && present.ClusterId == clusterId && present.Job >= order.HomeJob)
+        if (HomeMarker.TryRead(folder) is { } present && present.ClusterId == clusterId && present.Job >= assignment.HomeJob)
         {
             return null;
         }
 
         // The copy may have been made between the hooks freeze and thaw.
-        new HeldNotes(paths).Write(order.Instance);
+        new PendingThaws(paths).Write(assignment.Instance);
         var marker = HomeMarker.Read(copied);
-        var isOld = marker is { IsReturned: true } || copied == new StandbyFolder(paths.Standby(order.Instance)).TakenBy(order.HomeJob);
-        (HomeMarker.OfReturned(clusterId, order, clock.GetUtcNow(), marker) with { Before = marker?.Before, IsReturned = isOld, ReplacedAt = marker?.ReplacedAt }).Write(copied);
-        var aside = CopyStore.PutAside(folder);
+        var isOld = marker is { IsReturned: true } || copied == new StandbyFolder(paths.Standby(assignment.Instance)).TakenBy(assignment.HomeJob);
+        (HomeMarker.ForRestoredCopy(clusterId, assignment, clock.GetUtcNow(), marker) with { Before = marker?.Before, IsReturned = isOld, ReplacedAt = marker?.ReplacedAt }).Write(copied);
+        var retired = CopyStore.PutAside(folder);
         if (Directory.Exists(folder))
         {
             Directory.Delete(folder);
         }
 
         CopyStore.Rename(copied, folder);
-        new FormerOwners(folder).Forget();
-        CopiedHome.Delete(paths, order.Instance, order.HomeJob);
+        new OriginalOwners(folder).Discard();
+        CopiedHome.Delete(paths, assignment.Instance, assignment.HomeJob);
         DurableFile.Flush(Path.GetDirectoryName(folder)!);
-        return aside is null ? null : $"{order.Instance}: an older copy of its data was in the way and is in {aside} now; 'pryvd data list' shows when it expires.";
+        return retired is null ? null : $"{assignment.Instance}: an older copy of its data was in the way and is in {retired} now; 'pryvd data list' shows when it expires.";
     }
 }

@@ -23,7 +23,7 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
     /// The generation of a home that is filled before it has an assignment. It is newer than any purge, and is replaced by the
     /// generation of the first assignment.
     /// </summary>
-    public const long NoOrderYet = long.MaxValue;
+    public const long NoAssignmentYet = long.MaxValue;
 
     private const int MaxBytes = 4_096;
 
@@ -50,7 +50,7 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
 
     /// <summary>
     /// Log position up to which the data of removed users has been deleted from this home, comparable to
-    /// <see cref="Model.Users.FormerUser.Left"/>. Empty if unknown, as in markers of 0.3.
+    /// <see cref="Model.Users.UserTombstone.RemovedAt"/>. Empty if unknown, as in markers of 0.3.
     /// </summary>
     public string Left { get => field ?? ""; init; }
 
@@ -58,7 +58,7 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
     public bool IsReturned { get; init; }
 
     /// <summary>
-    /// Users created up to this log position (see <see cref="Model.Users.User.Given"/>) own the data stored under their names in
+    /// Users created up to this log position (see <see cref="Model.Users.User.CreatedAt"/>) own the data stored under their names in
     /// this home. Empty if unknown.
     /// </summary>
     public string Given { get => field ?? ""; init; }
@@ -70,24 +70,24 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
     /// Identifies the data's history. It is the same for all copies across moves, and changes when the data is replaced.
     /// </summary>
     [JsonIgnore]
-    public DateTimeOffset Line => ReplacedAt ?? MadeAt;
+    public DateTimeOffset Lineage => ReplacedAt ?? MadeAt;
 
     /// <summary>Whether this is the home that the assignment requires, rather than an older copy.</summary>
-    public bool IsHomeOf(Assignment order) => Generation == NoOrderYet || CopyPolicy.MayStartFromHome(order, Job, Generation);
+    public bool IsHomeOf(Assignment assignment) => Generation == NoAssignmentYet || CopyPolicy.MayStartFromHome(assignment, Job, Generation);
 
     /// <summary>
     /// Adjusts the marker for a node that restarted with an older disk: a home that has not served since then is treated as a
     /// restored copy.
     /// </summary>
     /// <param name="disk">Null if the node never restarted with an older disk.</param>
-    public HomeMarker On(OldDisk? disk) => disk is not null && Generation < disk.Since.Value && FormerUserRow.IsBefore(Given, disk.Since) ? this with { IsReturned = true } : this;
+    public HomeMarker AdjustForOldDisk(OldDisk? disk) => disk is not null && Generation < disk.Since.Value && UserTombstoneRow.IsBefore(Given, disk.Since) ? this with { IsReturned = true } : this;
 
     /// <summary>Returns null if the folder has no marker.</summary>
     /// <exception cref="IOException">The file exists but is not a readable marker.</exception>
     public static HomeMarker? Read(string folder)
     {
         var path = Path.Combine(folder, FileName);
-        if (FileFacts.OfPath(path) is null)
+        if (FileStat.FromPath(path) is null)
         {
             return null;
         }
@@ -95,7 +95,7 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
         try
         {
             // The instance can replace the marker with any kind of file.
-            return PlainFile.Read(path, MaxBytes) is { } content && JsonSerializer.Deserialize(content, MarkerFormat.Default.HomeMarker) is { ClusterId: not null, Instance: not null } marker
+            return RegularFile.Read(path, MaxBytes) is { } content && JsonSerializer.Deserialize(content, MarkerFormat.Default.HomeMarker) is { ClusterId: not null, Instance: not null } marker
                 ? marker
                 : throw Damaged(path, "it is not a valid marker");
         }
@@ -112,31 +112,31 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
         {
             return Read(folder);
         }
-        catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             return null;
         }
     }
 
-    public static HomeMarker Of(string clusterId, Assignment order, DateTimeOffset now) => new(clusterId, order.Instance.ToString(), order.Generation, now, order.HomeJob);
+    public static HomeMarker Create(string clusterId, Assignment assignment, DateTimeOffset now) => new(clusterId, assignment.Instance.ToString(), assignment.Generation, now, assignment.HomeJob);
 
     /// <summary>
     /// Creates the marker for a copy that becomes the home. It keeps the copy's age and its record of which removed users were
     /// already deleted.
     /// </summary>
     /// <param name="copied">The copy's own marker, or null.</param>
-    public static HomeMarker OfReturned(string clusterId, Assignment order, DateTimeOffset now, HomeMarker? copied) =>
-        Of(clusterId, order, copied?.MadeAt ?? now) with { Left = copied?.Left ?? "", Given = copied?.Given ?? "", IsReturned = true, ReplacedAt = now };
+    public static HomeMarker ForRestoredCopy(string clusterId, Assignment assignment, DateTimeOffset now, HomeMarker? copied) =>
+        Create(clusterId, assignment, copied?.MadeAt ?? now) with { Left = copied?.Left ?? "", Given = copied?.Given ?? "", IsReturned = true, ReplacedAt = now };
 
-    public static void Write(string folder, string clusterId, Assignment order, DateTimeOffset now) => Of(clusterId, order, now).Write(folder);
+    public static void Write(string folder, string clusterId, Assignment assignment, DateTimeOffset now) => Create(clusterId, assignment, now).Write(folder);
 
     public void Write(string folder) => DurableFile.Write(
         Path.Combine(folder, FileName),
         JsonSerializer.SerializeToUtf8Bytes(this, MarkerFormat.Default.HomeMarker),
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
 
-    private static IOException Damaged(string path, string why) =>
-        new($"The marker {path} cannot be read: {why}. If the data next to it is intact, delete the marker and restore it from a backup; the instance does not start until then.");
+    private static IOException Damaged(string path, string reason) =>
+        new($"The marker {path} cannot be read: {reason}. If the data next to it is intact, delete the marker and restore it from a backup; the instance does not start until then.");
 
     /// <summary>Numeric user id and group id.</summary>
     internal sealed record Owner(uint User, uint Group);

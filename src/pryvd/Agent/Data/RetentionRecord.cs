@@ -26,7 +26,7 @@ internal sealed partial record RetentionRecord(ulong Inode, RetentionTerms Terms
     /// <summary>Null if the folder has no valid record.</summary>
     public static RetentionTerms? Read(string folder, ulong inode)
     {
-        if (!File.Exists(PathOf(folder)) || PlainFile.Read(PathOf(folder), MaxBytes) is not { } json)
+        if (!File.Exists(PathOf(folder)) || RegularFile.Read(PathOf(folder), MaxBytes) is not { } json)
         {
             return null;
         }

@@ -16,44 +16,44 @@ namespace Pryvd.Agent.Data;
 /// <param name="Path">Absolute path of the folder.</param>
 internal sealed partial record StandbyFolder(string Path)
 {
-    private const int MostNote = 4_096;
+    private const int MaxStateFileBytes = 4_096;
 
     /// <summary>A name in the note that no tree ever has.</summary>
     private const string NoTree = "none";
 
     private static readonly string[] _trees = ["a", "b", "c"];
 
-    private string NoteFile => $"{Path}/whole";
+    private string StateFile => $"{Path}/whole";
 
-    private string FormerFile => $"{Path}/former";
+    private string ExpiryFile => $"{Path}/former";
 
     /// <summary>Folder for the temporary files of a round.</summary>
     public string Work => $"{Path}/work";
 
     /// <summary>The complete copy. Null if there is none yet, or if it has become the home.</summary>
-    public WholeTree? Whole => Noted is { } noted && Directory.Exists(TreeOf(noted.Tree)) ? noted : null;
+    public CompleteCopy? Complete => Noted is { } recorded && Directory.Exists(TreeOf(recorded.Tree)) ? recorded : null;
 
     /// <summary>The pre-update copy, or null. It remains when a failover has turned the whole tree into the home.</summary>
-    public KeptTree? Kept => Noted?.Kept is { } kept && Directory.Exists(TreeOf(kept.Tree)) ? kept : null;
+    public PreUpdateCopy? Kept => Noted?.Kept is { } preUpdate && Directory.Exists(TreeOf(preUpdate.Tree)) ? preUpdate : null;
 
-    private WholeTree? Noted => File.Exists(NoteFile) && PlainFile.Read(NoteFile, MostNote) is { } json
-        ? JsonSerializer.Deserialize(json, NoteFormat.Default.WholeTree)
+    private CompleteCopy? Noted => File.Exists(StateFile) && RegularFile.Read(StateFile, MaxStateFileBytes) is { } json
+        ? JsonSerializer.Deserialize(json, StateFormat.Default.CompleteCopy)
         : null;
 
     /// <summary>When the folder will be deleted because this node is no longer the standby node. Null while it is.</summary>
-    public DateTimeOffset? KeptUntil => File.Exists(FormerFile) ? DateTimeOffset.Parse(File.ReadAllText(FormerFile), CultureInfo.InvariantCulture) : null;
+    public DateTimeOffset? ExpiresAt => File.Exists(ExpiryFile) ? DateTimeOffset.Parse(File.ReadAllText(ExpiryFile), CultureInfo.InvariantCulture) : null;
 
-    /// <summary>Sets or clears <see cref="KeptUntil"/>.</summary>
+    /// <summary>Sets or clears <see cref="ExpiresAt"/>.</summary>
     /// <returns>True if an expiry was set.</returns>
-    public bool Keep(DateTimeOffset? until)
+    public bool SetExpiry(DateTimeOffset? until)
     {
         if (until is { } end)
         {
-            DurableFile.Write(FormerFile, Encoding.UTF8.GetBytes(end.ToString("O", CultureInfo.InvariantCulture)), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+            DurableFile.Write(ExpiryFile, Encoding.UTF8.GetBytes(end.ToString("O", CultureInfo.InvariantCulture)), UnixFileMode.UserRead | UnixFileMode.UserWrite);
             return true;
         }
 
-        File.Delete(FormerFile);
+        File.Delete(ExpiryFile);
         return false;
     }
 
@@ -76,8 +76,8 @@ internal sealed partial record StandbyFolder(string Path)
     {
         get
         {
-            var (whole, kept) = (Whole, Kept);
-            return _trees.First(tree => tree != whole?.Tree && tree != kept?.Tree);
+            var (complete, preUpdate) = (Complete, Kept);
+            return _trees.First(tree => tree != complete?.Tree && tree != preUpdate?.Tree);
         }
     }
 
@@ -96,16 +96,16 @@ internal sealed partial record StandbyFolder(string Path)
         }
 
         // After a pre-update copy is released, one tree is left over.
-        foreach (var spare in _trees.Where(name => name != tree && name != Whole?.Tree && name != Kept?.Tree))
+        foreach (var spare in _trees.Where(name => name != tree && name != Complete?.Tree && name != Kept?.Tree))
         {
             File.Delete(FilesOf(spare));
             File.Delete(TouchedOf(spare));
             CopyStore.Delete(TreeOf(spare));
         }
 
-        foreach (var former in Directory.GetFiles(Work, "boot-*").Where(file => file != BootFile))
+        foreach (var staleBootFile in Directory.GetFiles(Work, "boot-*").Where(file => file != BootFile))
         {
-            File.Delete(former);
+            File.Delete(staleBootFile);
         }
 
         File.WriteAllBytes(BootFile, []);
@@ -118,7 +118,7 @@ internal sealed partial record StandbyFolder(string Path)
     private string BootFile => $"{Work}/boot-{ProcessTable.BootId}";
 
     /// <exception cref="IOException">The folder could not be created.</exception>
-    public void Make()
+    public void Create()
     {
         foreach (var folder in new[] { System.IO.Path.GetDirectoryName(System.IO.Path.GetDirectoryName(Path))!, System.IO.Path.GetDirectoryName(Path)!, Path })
         {
@@ -131,7 +131,7 @@ internal sealed partial record StandbyFolder(string Path)
         // After a failover the note names a tree that is gone. A new tree of that name must not count as complete.
         lock (_gate)
         {
-            if (Whole is null && Noted is { Tree: not NoTree } stale)
+            if (Complete is null && Noted is { Tree: not NoTree } stale)
             {
                 File.Delete(FilesOf(stale.Tree));
                 Write(stale with { Tree = NoTree, Job = 0, Kept = Kept });
@@ -141,16 +141,16 @@ internal sealed partial record StandbyFolder(string Path)
 
     /// <summary>Records a tree as the complete copy. The tree must already be flushed to disk.</summary>
     /// <exception cref="IOException">The write failed, or a job is turning the current complete copy into the home.</exception>
-    public void Note(WholeTree whole)
+    public void MarkComplete(CompleteCopy complete)
     {
         lock (_gate)
         {
-            if (Whole is { Job: > 0 } taken)
+            if (Complete is { Job: > 0 } taken)
             {
                 throw new IOException($"Job {taken.Job} is turning this standby into the home.");
             }
 
-            Write(whole with { Kept = Kept });
+            Write(complete with { Kept = Kept });
         }
     }
 
@@ -158,13 +158,13 @@ internal sealed partial record StandbyFolder(string Path)
     /// <param name="version">The component version that is about to be deployed.</param>
     /// <param name="hasRun">Whether the previous version ran successfully. If not, the existing pre-update copy is kept
     /// instead.</param>
-    public void Keep(long version, bool hasRun)
+    public void KeepPreUpdateCopy(long version, bool hasRun)
     {
         lock (_gate)
         {
-            if (Whole is { Job: 0 } whole)
+            if (Complete is { Job: 0 } complete)
             {
-                Write(whole with { Kept = whole.Kept is { } older && !hasRun ? older with { Version = version } : new KeptTree(whole.Tree, whole.MomentMs, version) });
+                Write(complete with { Kept = complete.Kept is { } older && !hasRun ? older with { Version = version } : new PreUpdateCopy(complete.Tree, complete.MomentMs, version) });
             }
         }
     }
@@ -172,34 +172,34 @@ internal sealed partial record StandbyFolder(string Path)
     /// <summary>
     /// Returns the pre-update tree with this snapshot time, or null. A tree with a different time belongs to another update.
     /// </summary>
-    public string? KeptOf(long momentMs) => Kept is { } kept && kept.MomentMs == momentMs ? TreeOf(kept.Tree) : null;
+    public string? PreUpdateTreeOf(long snapshotTimeMs) => Kept is { } preUpdate && preUpdate.MomentMs == snapshotTimeMs ? TreeOf(preUpdate.Tree) : null;
 
     /// <summary>Releases the pre-update copy, so that the next round may reuse its tree.</summary>
-    public void KeepNothing()
+    public void ReleasePreUpdateCopy()
     {
         lock (_gate)
         {
-            if (Noted is { Kept: not null } noted)
+            if (Noted is { Kept: not null } recorded)
             {
-                Write(noted with { Kept = null });
+                Write(recorded with { Kept = null });
             }
         }
     }
 
     /// <summary>Reserves the complete copy for a job that makes it the home. Rounds no longer replace it.</summary>
     /// <exception cref="IOException">There is no complete copy.</exception>
-    public WholeTree Take(long job)
+    public CompleteCopy Take(long job)
     {
         lock (_gate)
         {
-            var taken = (Whole ?? throw new IOException("There is no complete copy.")) with { Job = job };
+            var taken = (Complete ?? throw new IOException("There is no complete copy.")) with { Job = job };
             Write(taken);
             return taken;
         }
     }
 
     /// <summary>Returns the tree that the job reserved to become the home, or null.</summary>
-    public string? TakenBy(long job) => Whole is { } whole && whole.Job == job ? TreeOf(whole.Tree) : null;
+    public string? TakenBy(long job) => Complete is { } complete && complete.Job == job ? TreeOf(complete.Tree) : null;
 
     /// <summary>
     /// Moves the spare tree out to seed a new copy of the home. That tree has the data of the second-to-last round, and the next
@@ -208,10 +208,10 @@ internal sealed partial record StandbyFolder(string Path)
     /// <param name="to">Destination of the tree.</param>
     /// <param name="files">Destination of the tree's file list.</param>
     /// <returns>False if there is no intact spare tree.</returns>
-    public bool GiveFormer(string to, string files)
+    public bool TryMoveOutSpare(string to, string files)
     {
         var tree = Next;
-        if (Whole is null || File.Exists(TouchedOf(tree)) || !File.Exists(FilesOf(tree)) || !Directory.Exists(TreeOf(tree)))
+        if (Complete is null || File.Exists(TouchedOf(tree)) || !File.Exists(FilesOf(tree)) || !Directory.Exists(TreeOf(tree)))
         {
             return false;
         }
@@ -227,48 +227,48 @@ internal sealed partial record StandbyFolder(string Path)
     /// that data. It may be the only copy.
     /// </summary>
     /// <param name="until">When the moved tree expires.</param>
-    /// <param name="hasRoom">Whether the disk has space for another copy of a folder.</param>
+    /// <param name="hasSpace">Whether the disk has space for another copy of a folder.</param>
     /// <returns>The new path. Null if there is no such tree, or no space for the next round next to it.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
-    public string? PutReplacedAside(DateTimeOffset until, Func<string, bool> hasRoom)
+    public string? MoveReplacedAside(DateTimeOffset until, Func<string, bool> hasSpace)
     {
         var tree = Next;
-        if (Whole is not { } whole || HomeMarker.TryRead(TreeOf(tree)) is not { } former || HomeMarker.TryRead(TreeOf(whole.Tree)) is not { } present || former.Line == present.Line)
+        if (Complete is not { } complete || HomeMarker.TryRead(TreeOf(tree)) is not { } replaced || HomeMarker.TryRead(TreeOf(complete.Tree)) is not { } present || replaced.Lineage == present.Lineage)
         {
             return null;
         }
 
         // A tree that already has an expiry was being moved aside when the daemon exited.
-        if (former.KeptUntil is null && (File.Exists(TouchedOf(tree)) || !File.Exists(FilesOf(tree)) || !hasRoom(TreeOf(whole.Tree))))
+        if (replaced.KeptUntil is null && (File.Exists(TouchedOf(tree)) || !File.Exists(FilesOf(tree)) || !hasSpace(TreeOf(complete.Tree))))
         {
             return null;
         }
 
-        (former with { KeptUntil = until }).Write(TreeOf(tree));
+        (replaced with { KeptUntil = until }).Write(TreeOf(tree));
         File.Delete(FilesOf(tree));
-        return CopyStore.PutAside(TreeOf(tree), Path[..^AgentPaths.StandbyMark.Length]);
+        return CopyStore.PutAside(TreeOf(tree), Path[..^AgentPaths.StandbySuffix.Length]);
     }
 
     /// <summary>
     /// Releases the reservation of a job that did not succeed. The job may have changed owners, so the tree is fully compared the
     /// next time it is used.
     /// </summary>
-    public void Free()
+    public void Release()
     {
         lock (_gate)
         {
-            File.Delete(FilesOf(Whole!.Tree));
-            Write(Whole with { Job = 0 });
+            File.Delete(FilesOf(Complete!.Tree));
+            Write(Complete with { Job = 0 });
         }
     }
 
     private static readonly Lock _gate = new();
 
-    private void Write(WholeTree whole) =>
-        DurableFile.Write(NoteFile, JsonSerializer.SerializeToUtf8Bytes(whole, NoteFormat.Default.WholeTree), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+    private void Write(CompleteCopy complete) =>
+        DurableFile.Write(StateFile, JsonSerializer.SerializeToUtf8Bytes(complete, StateFormat.Default.CompleteCopy), UnixFileMode.UserRead | UnixFileMode.UserWrite);
 
-    [JsonSerializable(typeof(WholeTree))]
-    private sealed partial class NoteFormat : JsonSerializerContext;
+    [JsonSerializable(typeof(CompleteCopy))]
+    private sealed partial class StateFormat : JsonSerializerContext;
 }
 
 /// <summary>The complete tree of a standby.</summary>
@@ -276,7 +276,7 @@ internal sealed partial record StandbyFolder(string Path)
 /// <param name="HeldMs">How long the instance was frozen for the snapshot.</param>
 /// <param name="Job">The job that is making this tree the home, or 0.</param>
 /// <param name="Kept">The pre-update copy, which rounds do not change. It may be the same tree.</param>
-internal sealed record WholeTree(string Tree, long MomentMs, int HeldMs, long Job = 0, KeptTree? Kept = null)
+internal sealed record CompleteCopy(string Tree, long MomentMs, int HeldMs, long Job = 0, PreUpdateCopy? Kept = null)
 {
     /// <summary>The lineage of the instance when the round began.</summary>
     public long Lineage { get; init; }
@@ -288,4 +288,4 @@ internal sealed record WholeTree(string Tree, long MomentMs, int HeldMs, long Jo
 /// <summary>A tree preserved from before an update.</summary>
 /// <param name="MomentMs">Time of the snapshot, in cluster time.</param>
 /// <param name="Version">The component version that the update deployed.</param>
-internal sealed record KeptTree(string Tree, long MomentMs, long Version);
+internal sealed record PreUpdateCopy(string Tree, long MomentMs, long Version);

@@ -23,16 +23,16 @@ internal sealed record UserAccount(string Name, uint User, uint Group)
     }
 
     /// <summary>Returns the user id of the folder's owner.</summary>
-    public static uint OwnerOf(string folder) => Hosting.FileFacts.OfPath(folder)?.Owner ?? throw new IOException($"{folder} is gone.");
+    public static uint OwnerOf(string folder) => Hosting.FileStat.FromPath(folder)?.Owner ?? throw new IOException($"{folder} is gone.");
 
     /// <summary>
     /// Makes the component's user the owner of the folder, if the component names one. The contents are not changed.
     /// </summary>
-    public static void Give(string folder, ComponentSpec spec)
+    public static void ChownToComponentUser(string folder, ComponentSpec spec)
     {
         if (spec is { User: { } user, Image: null })
         {
-            Find(user).Own(folder, withContents: false);
+            Find(user).Chown(folder, recursive: false);
         }
     }
 
@@ -40,11 +40,11 @@ internal sealed record UserAccount(string Name, uint User, uint Group)
     /// Makes this user the owner of the folder. Contents are changed first, so that the user cannot enter the folder and modify
     /// them while root works there. Links are changed themselves and not followed.
     /// </summary>
-    public void Own(string folder, bool withContents)
+    public void Chown(string folder, bool recursive)
     {
-        if (withContents)
+        if (recursive)
         {
-            Hosting.WholeFolder.Give(folder, User, Group, CopiedHome.Beside(folder));
+            Hosting.DirectoryTree.ChownRecursive(folder, User, Group, CopiedHome.BackupSnapshotsOf(folder));
         }
         else if (Hosting.Libc.ChangeOwner(folder, User, Group) != 0)
         {

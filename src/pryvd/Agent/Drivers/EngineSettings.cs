@@ -9,55 +9,55 @@ namespace Pryvd.Agent.Drivers;
 /// </summary>
 internal static class EngineSettings
 {
-    private const string OpenPaths = "systempaths=unconfined";
+    private const string UnconfinedSystemPaths = "systempaths=unconfined";
 
-    private static readonly Dictionary<string, Action<JsonObject, JsonObject, IReadOnlyList<string>>> _words = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, Action<JsonObject, JsonObject, IReadOnlyList<string>>> _mappers = new(StringComparer.Ordinal)
     {
-        [ContainerSettings.Entrypoint] = (body, _, texts) => body["Entrypoint"] = Texts(texts),
-        ["working_dir"] = (body, _, texts) => body["WorkingDir"] = texts[0],
-        ["hostname"] = (body, _, texts) => body["Hostname"] = texts[0],
-        ["labels"] = (body, _, texts) => body["Labels"] = Pairs(texts),
-        ["extra_hosts"] = (_, host, texts) => host["ExtraHosts"] = Texts(texts.Select(text => text.Contains('=', StringComparison.Ordinal) ? text.Replace('=', ':') : text)),
-        ["dns"] = (_, host, texts) => host["Dns"] = Texts(texts),
-        ["machine"] = (_, host, texts) => Add(host, texts.Select(text => Mount(text.Split(':')))),
+        [ContainerSettings.Entrypoint] = (body, _, values) => body["Entrypoint"] = ToArray(values),
+        ["working_dir"] = (body, _, values) => body["WorkingDir"] = values[0],
+        ["hostname"] = (body, _, values) => body["Hostname"] = values[0],
+        ["labels"] = (body, _, values) => body["Labels"] = Pairs(values),
+        ["extra_hosts"] = (_, host, values) => host["ExtraHosts"] = ToArray(values.Select(text => text.Contains('=', StringComparison.Ordinal) ? text.Replace('=', ':') : text)),
+        ["dns"] = (_, host, values) => host["Dns"] = ToArray(values),
+        ["machine"] = (_, host, values) => Add(host, values.Select(text => Mount(text.Split(':')))),
         [ContainerSettings.Shares] = (_, _, _) => { },
-        ["tmpfs"] = (_, host, texts) => host["Tmpfs"] = Pairs(texts, ':'),
-        ["shm_size"] = (_, host, texts) => host["ShmSize"] = long.Parse(texts[0], CultureInfo.InvariantCulture),
-        ["ulimits"] = (_, host, texts) => host["Ulimits"] = new JsonArray([.. texts.Select(Limit)]),
-        ["sysctls"] = (_, host, texts) => host["Sysctls"] = Pairs(texts),
-        ["devices"] = (_, host, texts) => host["Devices"] = new JsonArray([.. texts.Select(text => Device(text.Split(':')))]),
-        ["gpus"] = (_, host, texts) => host["DeviceRequests"] = new JsonArray(Processors(texts[0])),
-        ["cap_add"] = (_, host, texts) => host["CapAdd"] = Texts(texts),
-        ["cap_drop"] = (_, host, texts) => host["CapDrop"] = Texts(texts),
-        ["group_add"] = (_, host, texts) => host["GroupAdd"] = Texts(texts),
-        ["security_opt"] = Confine,
+        ["tmpfs"] = (_, host, values) => host["Tmpfs"] = Pairs(values, ':'),
+        ["shm_size"] = (_, host, values) => host["ShmSize"] = long.Parse(values[0], CultureInfo.InvariantCulture),
+        ["ulimits"] = (_, host, values) => host["Ulimits"] = new JsonArray([.. values.Select(Limit)]),
+        ["sysctls"] = (_, host, values) => host["Sysctls"] = Pairs(values),
+        ["devices"] = (_, host, values) => host["Devices"] = new JsonArray([.. values.Select(text => Device(text.Split(':')))]),
+        ["gpus"] = (_, host, values) => host["DeviceRequests"] = new JsonArray(GpuRequest(values[0])),
+        ["cap_add"] = (_, host, values) => host["CapAdd"] = ToArray(values),
+        ["cap_drop"] = (_, host, values) => host["CapDrop"] = ToArray(values),
+        ["group_add"] = (_, host, values) => host["GroupAdd"] = ToArray(values),
+        ["security_opt"] = MapSecurityOptions,
         ["privileged"] = (_, host, _) => host["Privileged"] = true,
         ["read_only"] = (_, host, _) => host["ReadonlyRootfs"] = true,
         ["init"] = (_, host, _) => host["Init"] = true,
-        ["ipc"] = (_, host, texts) => host["IpcMode"] = texts[0],
-        ["pid"] = (_, host, texts) => host["PidMode"] = texts[0],
+        ["ipc"] = (_, host, values) => host["IpcMode"] = values[0],
+        ["pid"] = (_, host, values) => host["PidMode"] = values[0],
         [ContainerSettings.ReadOnlyData] = (_, _, _) => { },
         [ContainerSettings.Terminal] = (body, _, _) => body["Tty"] = true,
         ["stdin_open"] = (body, _, _) => body["OpenStdin"] = true,
-        ["domainname"] = (body, _, texts) => body["Domainname"] = texts[0],
-        ["dns_search"] = (_, host, texts) => host["DnsSearch"] = Texts(texts),
-        ["dns_opt"] = (_, host, texts) => host["DnsOptions"] = Texts(texts),
-        ["cpuset"] = (_, host, texts) => host["CpusetCpus"] = texts[0],
-        ["cpu_shares"] = (_, host, texts) => host["CpuShares"] = Number(texts),
-        ["memswap_limit"] = (_, host, texts) => host["MemorySwap"] = Number(texts),
-        ["mem_swappiness"] = (_, host, texts) => host["MemorySwappiness"] = Number(texts),
-        ["oom_score_adj"] = (_, host, texts) => host["OomScoreAdj"] = Number(texts),
-        ["device_cgroup_rules"] = (_, host, texts) => host["DeviceCgroupRules"] = Texts(texts),
-        ["runtime"] = (_, host, texts) => host["Runtime"] = texts[0],
-        ["cgroup_parent"] = (_, host, texts) => host["CgroupParent"] = texts[0],
-        ["cgroup"] = (_, host, texts) => host["CgroupnsMode"] = texts[0],
-        ["userns_mode"] = (_, host, texts) => host["UsernsMode"] = texts[0],
-        ["uts"] = (_, host, texts) => host["UTSMode"] = texts[0],
-        ["storage_opt"] = (_, host, texts) => host["StorageOpt"] = Pairs(texts),
+        ["domainname"] = (body, _, values) => body["Domainname"] = values[0],
+        ["dns_search"] = (_, host, values) => host["DnsSearch"] = ToArray(values),
+        ["dns_opt"] = (_, host, values) => host["DnsOptions"] = ToArray(values),
+        ["cpuset"] = (_, host, values) => host["CpusetCpus"] = values[0],
+        ["cpu_shares"] = (_, host, values) => host["CpuShares"] = Number(values),
+        ["memswap_limit"] = (_, host, values) => host["MemorySwap"] = Number(values),
+        ["mem_swappiness"] = (_, host, values) => host["MemorySwappiness"] = Number(values),
+        ["oom_score_adj"] = (_, host, values) => host["OomScoreAdj"] = Number(values),
+        ["device_cgroup_rules"] = (_, host, values) => host["DeviceCgroupRules"] = ToArray(values),
+        ["runtime"] = (_, host, values) => host["Runtime"] = values[0],
+        ["cgroup_parent"] = (_, host, values) => host["CgroupParent"] = values[0],
+        ["cgroup"] = (_, host, values) => host["CgroupnsMode"] = values[0],
+        ["userns_mode"] = (_, host, values) => host["UsernsMode"] = values[0],
+        ["uts"] = (_, host, values) => host["UTSMode"] = values[0],
+        ["storage_opt"] = (_, host, values) => host["StorageOpt"] = Pairs(values),
     };
 
     /// <summary>Returns a JSON fragment of the container creation request, or an empty string if there are no settings.</summary>
-    public static string Of(IReadOnlyDictionary<string, IReadOnlyList<string>> settings)
+    public static string ToJson(IReadOnlyDictionary<string, IReadOnlyList<string>> settings)
     {
         if (settings.Count == 0)
         {
@@ -66,29 +66,29 @@ internal static class EngineSettings
 
         var host = new JsonObject();
         var body = new JsonObject { ["HostConfig"] = host };
-        foreach (var (name, texts) in settings)
+        foreach (var (name, values) in settings)
         {
-            _words[name](body, host, texts);
+            _mappers[name](body, host, values);
         }
 
         return body.ToJsonString();
     }
 
     /// <summary>Engines do not know systempaths=unconfined, so it is translated as the docker CLI does.</summary>
-    private static void Confine(JsonObject body, JsonObject host, IReadOnlyList<string> texts)
+    private static void MapSecurityOptions(JsonObject body, JsonObject host, IReadOnlyList<string> values)
     {
-        host["SecurityOpt"] = Texts(texts.Where(text => text != OpenPaths));
-        if (texts.Contains(OpenPaths))
+        host["SecurityOpt"] = ToArray(values.Where(text => text != UnconfinedSystemPaths));
+        if (values.Contains(UnconfinedSystemPaths))
         {
             (host["MaskedPaths"], host["ReadonlyPaths"]) = (new JsonArray(), new JsonArray());
         }
     }
 
-    private static JsonObject Processors(string text) => text.Split('=', 2) is [_, var devices]
-        ? new JsonObject { ["DeviceIDs"] = Texts(devices.Split(',')), ["Capabilities"] = new JsonArray(new JsonArray("gpu")) }
+    private static JsonObject GpuRequest(string text) => text.Split('=', 2) is [_, var devices]
+        ? new JsonObject { ["DeviceIDs"] = ToArray(devices.Split(',')), ["Capabilities"] = new JsonArray(new JsonArray("gpu")) }
         : new JsonObject { ["Count"] = text == "all" ? -1 : int.Parse(text, CultureInfo.InvariantCulture), ["Capabilities"] = new JsonArray(new JsonArray("gpu")) };
 
-    private static long Number(IReadOnlyList<string> texts) => long.Parse(texts[0], CultureInfo.InvariantCulture);
+    private static long Number(IReadOnlyList<string> values) => long.Parse(values[0], CultureInfo.InvariantCulture);
 
     private static void Add(JsonObject host, IEnumerable<JsonObject> mounts)
     {
@@ -97,21 +97,21 @@ internal static class EngineSettings
         host["Mounts"] = all;
     }
 
-    private static JsonArray Texts(IEnumerable<string> texts) => new([.. texts.Select(text => (JsonNode)text)]);
+    private static JsonArray ToArray(IEnumerable<string> values) => new([.. values.Select(text => (JsonNode)text)]);
 
-    private static JsonObject Pairs(IEnumerable<string> texts, char sign = '=') =>
-        new(texts.Select(text => text.Split(sign, 2)).DistinctBy(parts => parts[0]).Select(parts => KeyValuePair.Create(parts[0], (JsonNode?)(parts.ElementAtOrDefault(1) ?? ""))));
+    private static JsonObject Pairs(IEnumerable<string> values, char separator = '=') =>
+        new(values.Select(text => text.Split(separator, 2)).DistinctBy(fields => fields[0]).Select(fields => KeyValuePair.Create(fields[0], (JsonNode?)(fields.ElementAtOrDefault(1) ?? ""))));
 
-    private static JsonObject Mount(string[] parts) => new()
+    private static JsonObject Mount(string[] fields) => new()
     {
         ["Type"] = "bind",
-        ["Source"] = parts[0],
-        ["Target"] = parts[1],
-        ["ReadOnly"] = OptionsOf(parts).Contains("ro"),
-        ["BindOptions"] = Array.Find(OptionsOf(parts), option => option != "ro") is { } later ? new JsonObject { ["Propagation"] = later } : null,
+        ["Source"] = fields[0],
+        ["Target"] = fields[1],
+        ["ReadOnly"] = OptionsOf(fields).Contains("ro"),
+        ["BindOptions"] = Array.Find(OptionsOf(fields), option => option != "ro") is { } propagation ? new JsonObject { ["Propagation"] = propagation } : null,
     };
 
-    private static string[] OptionsOf(string[] parts) => parts.Length > 2 ? parts[2].Split(',') : [];
+    private static string[] OptionsOf(string[] fields) => fields.Length > 2 ? fields[2].Split(',') : [];
 
     private static JsonObject Limit(string text)
     {
@@ -119,6 +119,6 @@ internal static class EngineSettings
         return new JsonObject { ["Name"] = name, ["Soft"] = long.Parse(values[0], CultureInfo.InvariantCulture), ["Hard"] = long.Parse(values[^1], CultureInfo.InvariantCulture) };
     }
 
-    private static JsonObject Device(string[] parts) =>
-        new() { ["PathOnHost"] = parts[0], ["PathInContainer"] = parts.ElementAtOrDefault(1) ?? parts[0], ["CgroupPermissions"] = parts.ElementAtOrDefault(2) ?? "rwm" };
+    private static JsonObject Device(string[] fields) =>
+        new() { ["PathOnHost"] = fields[0], ["PathInContainer"] = fields.ElementAtOrDefault(1) ?? fields[0], ["CgroupPermissions"] = fields.ElementAtOrDefault(2) ?? "rwm" };
 }

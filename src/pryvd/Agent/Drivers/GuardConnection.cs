@@ -14,14 +14,14 @@ namespace Pryvd.Agent.Drivers;
 /// </summary>
 internal sealed class GuardConnection : IAsyncDisposable
 {
-    private const int MostCalls = 256;
-    private static readonly TimeSpan CallPatience = TimeSpan.FromSeconds(10);
+    private const int MaxConcurrentCalls = 256;
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
     private readonly NetworkStream _stream;
     private readonly ConcurrentDictionary<ulong, TaskCompletionSource<GuardReply>> _calls = [];
     private readonly Channel<GuardRun> _ends = Channel.CreateUnbounded<GuardRun>(new UnboundedChannelOptions { SingleReader = true });
     private readonly SemaphoreSlim _sending = new(1);
-    private readonly SemaphoreSlim _room = new(MostCalls);
+    private readonly SemaphoreSlim _callSlots = new(MaxConcurrentCalls);
     private readonly Task _receiving;
     private ulong _lastId;
     private volatile bool _isLost;
@@ -82,27 +82,27 @@ internal sealed class GuardConnection : IAsyncDisposable
     /// <exception cref="DriverException">The guard rejected the call or did not respond.</exception>
     public Task<GuardReply> CallAsync(GuardRequest request, CancellationToken ct) => CallAsync(request, TimeSpan.Zero, ct);
 
-    /// <param name="lasts">How long the request itself may take.</param>
+    /// <param name="duration">How long the request itself may take.</param>
     /// <inheritdoc cref="CallAsync(GuardRequest, CancellationToken)"/>
-    public async Task<GuardReply> CallAsync(GuardRequest request, TimeSpan lasts, CancellationToken ct)
+    public async Task<GuardReply> CallAsync(GuardRequest request, TimeSpan duration, CancellationToken ct)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        patience.CancelAfter(CallPatience + lasts);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        timeout.CancelAfter(CallTimeout + duration);
         try
         {
-            await _room.WaitAsync(patience.Token);
+            await _callSlots.WaitAsync(timeout.Token);
             try
             {
-                return Accepted(await SendAsync(request, patience.Token));
+                return ThrowIfRejected(await SendAsync(request, timeout.Token));
             }
             finally
             {
-                _room.Release();
+                _callSlots.Release();
             }
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            throw new DriverException($"The guard has not answered within {(CallPatience + lasts).TotalSeconds} s. Is its process stopped, or its disk hung?");
+            throw new DriverException($"The guard has not answered within {(CallTimeout + duration).TotalSeconds} s. Is its process stopped, or its disk hung?");
         }
     }
 
@@ -112,16 +112,16 @@ internal sealed class GuardConnection : IAsyncDisposable
         await _receiving;
     }
 
-    private static GuardReply Accepted(GuardReply reply) =>
-        reply.WhatCase == GuardReply.WhatOneofCase.Refusal ? throw new DriverException(reply.Refusal.Message) { IsEngineSilent = reply.Refusal.EngineSilent, IsBusy = reply.Refusal.Busy } : reply;
+    private static GuardReply ThrowIfRejected(GuardReply reply) =>
+        reply.WhatCase == GuardReply.WhatOneofCase.Refusal ? throw new DriverException(reply.Refusal.Message) { IsEngineUnresponsive = reply.Refusal.EngineSilent, IsBusy = reply.Refusal.Busy } : reply;
 
     private async Task<GuardReply> SendAsync(GuardRequest request, CancellationToken ct)
     {
         request.Id = Interlocked.Increment(ref _lastId);
-        var frame = GuardFrames.Of(request);
-        if (frame.Length > GuardFrames.MostBytes)
+        var frame = GuardFrames.Encode(request);
+        if (frame.Length > GuardFrames.MaxMessageBytes)
         {
-            throw new DriverException($"The request has {frame.Length} bytes, but the limit is {GuardFrames.MostBytes}: shorten its environment or its arguments.");
+            throw new DriverException($"The request has {frame.Length} bytes, but the limit is {GuardFrames.MaxMessageBytes}: shorten its environment or its arguments.");
         }
 
         var answer = new TaskCompletionSource<GuardReply>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -168,7 +168,7 @@ internal sealed class GuardConnection : IAsyncDisposable
         {
             while (await ReadAsync() is { } reply)
             {
-                Take(reply);
+                Dispatch(reply);
             }
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or InvalidProtocolBufferException)
@@ -186,7 +186,7 @@ internal sealed class GuardConnection : IAsyncDisposable
         }
     }
 
-    private void Take(GuardReply reply)
+    private void Dispatch(GuardReply reply)
     {
         if ((reply.Ended ?? reply.Changed) is { } run)
         {
@@ -207,7 +207,7 @@ internal sealed class GuardConnection : IAsyncDisposable
         }
 
         var length = BinaryPrimitives.ReadInt32LittleEndian(header);
-        if (length is < 0 or > GuardFrames.MostBytes)
+        if (length is < 0 or > GuardFrames.MaxMessageBytes)
         {
             return null;
         }

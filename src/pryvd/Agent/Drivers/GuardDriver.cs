@@ -18,8 +18,8 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
     private static readonly TimeSpan HoldRetryInterval = TimeSpan.FromMilliseconds(25);
 
-    private static readonly TimeSpan SupervisorPatience = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan SupervisorPace = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan SupervisorTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SupervisorPollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly GuardFolder _folder;
     private readonly GuardLauncher _launcher;
@@ -30,18 +30,18 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     /// <summary>A separate connection for commands, so that hanging commands do not delay other calls.</summary>
     private GuardConnection? _commands;
 
-    private readonly CommandsBesideGuard _beside = new();
+    private readonly DirectContainerCommands _directCommands = new();
 
     public GuardDriver(string dataDir)
-        : this(dataDir, GuardLauncher.OwnProgram)
+        : this(dataDir, GuardLauncher.OwnCommand)
     {
     }
 
-    /// <param name="program">The command line that runs pryvd.</param>
-    internal GuardDriver(string dataDir, IReadOnlyList<string> program)
+    /// <param name="pryvdCommand">The command line that runs pryvd.</param>
+    internal GuardDriver(string dataDir, IReadOnlyList<string> pryvdCommand)
     {
         _folder = GuardFolder.In(dataDir);
-        _launcher = new GuardLauncher(program, Path.GetFullPath(dataDir));
+        _launcher = new GuardLauncher(pryvdCommand, Path.GetFullPath(dataDir));
     }
 
     /// <summary>
@@ -56,25 +56,25 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         return [.. reply.Runs.Runs.Select(GuardMessages.InstanceOf)];
     }
 
-    public async Task<DriverInstance> StartAsync(StartOrder order, CancellationToken ct)
+    public async Task<DriverInstance> StartAsync(StartRequest request, CancellationToken ct)
     {
-        if ((order.Instance.Part.Length > 0 || order.Capabilities.Count > 0 || order.Container is { Settings.Count: > 0 }) && (await ConnectionAsync(ct)).Version < GuardFrames.WithParts)
+        if ((request.Instance.Part.Length > 0 || request.Capabilities.Count > 0 || request.Container is { Settings.Count: > 0 }) && (await ConnectionAsync(ct)).Version < GuardFrames.WithParts)
         {
             throw new DriverException("The guard of this node is older than its daemon and does not support instances with parts or capabilities, or containers with custom settings. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'.");
         }
 
-        if (NewIn(order) is { } lacking && (await ConnectionAsync(ct)).Version < GuardFrames.WithOwnSettings)
+        if (FindUnsupportedFeature(request) is { } unsupported && (await ConnectionAsync(ct)).Version < GuardFrames.WithOwnSettings)
         {
-            throw new DriverException($"The guard of this node is older than its daemon and {lacking}. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'.");
+            throw new DriverException($"The guard of this node is older than its daemon and {unsupported}. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'.");
         }
 
         // A user who can set variables must not be able to inject other settings into a unit.
-        if (order.Unit.FirstOrDefault(line => line.AsSpan().IndexOfAny("\0\n\r") >= 0 || line.EndsWith('\\')) is { } broken)
+        if (request.Unit.FirstOrDefault(line => line.AsSpan().IndexOfAny("\0\n\r") >= 0 || line.EndsWith('\\')) is { } broken)
         {
             throw new DriverException($"The unit setting {broken.Split('=')[0]} must fit on one line, but it uses a variable whose value has several lines or ends with a backslash. Correct the variable, or put its value in a file under 'files'.");
         }
 
-        var reply = await CallAsync(() => GuardMessages.RequestOf(order), ct);
+        var reply = await CallAsync(() => GuardMessages.RequestOf(request), ct);
         return GuardMessages.InstanceOf(reply.Run);
     }
 
@@ -103,7 +103,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
             StopPolicy = new GuardStopPolicy { Component = instance.Component, Ordinal = instance.Number, Part = instance.Part, Run = run, Signal = PosixSignals.NumberOf(stop.Signal), GraceMs = stop.GraceMs },
         }, ct);
 
-    public async Task<string?> StrangerAtAsync(InstanceId instance, long run, int port, CancellationToken ct)
+    public async Task<string?> FindPortConflictAsync(InstanceId instance, long run, int port, CancellationToken ct)
     {
         if ((await ConnectionAsync(ct)).Version < GuardFrames.WithCommands)
         {
@@ -115,37 +115,37 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         return stranger.Pid == 0 ? null : $"{stranger.Program} (pid {stranger.Pid})";
     }
 
-    public async Task<CommandEnd?> RunAsync(CommandOrder order, CancellationToken ct)
+    public async Task<CommandExit?> RunAsync(CommandRequest command, CancellationToken ct)
     {
         var connection = await CommandsAsync(ct);
-        if (connection.Version < GuardFrames.WithCommands && order.Inside is null)
+        if (connection.Version < GuardFrames.WithCommands && command.Inside is null)
         {
             return null;
         }
 
-        if (connection.Version < GuardFrames.WithContainers && order.Inside is not null)
+        if (connection.Version < GuardFrames.WithContainers && command.Inside is not null)
         {
             throw new DriverException("The guard of this node is older than its daemon and cannot run commands in containers. Restart pryvd-guard when its leased instances may stop.");
         }
 
-        if (connection.Version < (order.Begun is null ? GuardFrames.WithConfinement : GuardFrames.WithTerminals) && order.Inside is not null)
+        if (connection.Version < (command.OnStarted is null ? GuardFrames.WithConfinement : GuardFrames.WithTerminals) && command.Inside is not null)
         {
-            return await _beside.RunAsync(order, await ContainerOfAsync(order.Inside.Value, ct), ct);
+            return await _directCommands.RunAsync(command, await ContainerOfAsync(command.Inside.Value, ct), ct);
         }
 
-        if (connection.Version < GuardFrames.WithInput && order.Input is not null)
+        if (connection.Version < GuardFrames.WithInput && command.Input is not null)
         {
             throw new DriverException("The guard of this node is older than its daemon and cannot run commands that read standard input. Restart pryvd-guard when its leased instances may stop.");
         }
 
-        var request = new GuardRequest { Command = GuardMessages.CommandOf(order) };
-        order.Begun?.Invoke(new RunningCommand(
-            signal => TellAsync(connection, new GuardRequest { Signal = new GuardSignal { Id = request.Id, Signal = signal } }),
-            (columns, rows) => TellAsync(connection, new GuardRequest { Resize = new GuardResize { Id = request.Id, Size = new GuardSize { Columns = columns, Rows = rows } } })));
+        var request = new GuardRequest { Command = GuardMessages.CommandOf(command) };
+        command.OnStarted?.Invoke(new RunningCommand(
+            signal => TrySendAsync(connection, new GuardRequest { Signal = new GuardSignal { Id = request.Id, Signal = signal } }),
+            (columns, rows) => TrySendAsync(connection, new GuardRequest { Resize = new GuardResize { Id = request.Id, Size = new GuardSize { Columns = columns, Rows = rows } } })));
         try
         {
-            var reply = await connection.CallAsync(request, TimeSpan.FromMilliseconds(order.TimeoutMs), ct);
-            return new CommandEnd(reply.CommandEnded.HasExitCode ? reply.CommandEnded.ExitCode : null);
+            var reply = await connection.CallAsync(request, TimeSpan.FromMilliseconds(command.TimeoutMs), ct);
+            return new CommandExit(reply.CommandEnded.HasExitCode ? reply.CommandEnded.ExitCode : null);
         }
         catch (OperationCanceledException)
         {
@@ -158,39 +158,39 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
     }
 
-    public async Task<HeldInstance?> HoldAsync(InstanceId instance, TimeSpan longest, CancellationToken ct)
+    public async Task<FrozenInstance?> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct)
     {
         var deadline = Hosting.Deadline.In(HoldQueueTimeout);
         while (true)
         {
             try
             {
-                return await HoldOnceAsync(instance, longest, ct);
+                return await HoldOnceAsync(instance, maxDuration, ct);
             }
-            catch (DriverException refusal) when (refusal.IsBusy && !deadline.IsOver)
+            catch (DriverException refusal) when (refusal.IsBusy && !deadline.IsExpired)
             {
                 await Task.Delay(HoldRetryInterval, ct);
             }
         }
     }
 
-    private async Task<HeldInstance?> HoldOnceAsync(InstanceId instance, TimeSpan longest, CancellationToken ct)
+    private async Task<FrozenInstance?> HoldOnceAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct)
     {
         var connection = await ConnectionAsync(ct);
-        if (connection.Version < GuardFrames.WithHolding)
+        if (connection.Version < GuardFrames.WithFreezing)
         {
             return null;
         }
 
-        var request = new GuardRequest { Hold = new GuardHold { Component = instance.Component, Ordinal = instance.Number, LongestMs = (int)longest.TotalMilliseconds } };
+        var request = new GuardRequest { Hold = new GuardHold { Component = instance.Component, Ordinal = instance.Number, LongestMs = (int)maxDuration.TotalMilliseconds } };
         try
         {
-            await connection.CallAsync(request, longest, ct);
-            return new HeldInstance(() => LetGoAsync(connection, request.Id));
+            await connection.CallAsync(request, maxDuration, ct);
+            return new FrozenInstance(() => ThawAsync(connection, request.Id));
         }
         catch (OperationCanceledException)
         {
-            await LetGoAsync(connection, request.Id);
+            await ThawAsync(connection, request.Id);
             throw;
         }
         catch (GuardLostException e)
@@ -225,10 +225,10 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     }
 
     /// <summary>Until 0.6: what a guard of 0.3 does not do of an order, in words for people; null for nothing. It would take the output of a terminal for something else, and run out of memory.</summary>
-    private static string? NewIn(StartOrder order) => order.Unit.Count > 0 ? "gives units no settings of their own"
-        : order.Container is { Network.Range.Length: > 0 } ? "gives containers no fixed addresses"
-        : order.Container?.Settings.ContainsKey(ContainerSettings.Terminal) == true ? "gives containers no terminal"
-        : order.Container?.Settings.ContainsKey(ContainerSettings.Shares) == true ? "gives containers nothing of file servers"
+    private static string? FindUnsupportedFeature(StartRequest request) => request.Unit.Count > 0 ? "gives units no settings of their own"
+        : request.Container is { Network.Range.Length: > 0 } ? "gives containers no fixed addresses"
+        : request.Container?.Settings.ContainsKey(ContainerSettings.Terminal) == true ? "gives containers no terminal"
+        : request.Container?.Settings.ContainsKey(ContainerSettings.Shares) == true ? "gives containers nothing of file servers"
         : null;
 
     private async Task<GuardRun> ContainerOfAsync((InstanceId Instance, long Run) inside, CancellationToken ct) =>
@@ -288,19 +288,19 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     private async Task<GuardConnection> CommandsAsync(CancellationToken ct) =>
         _commands is { IsLost: false } open ? open : await ReopenAsync(() => _commands, opened => _commands = opened, ct);
 
-    private async Task<GuardConnection> ReopenAsync(Func<GuardConnection?> known, Action<GuardConnection> keep, CancellationToken ct)
+    private async Task<GuardConnection> ReopenAsync(Func<GuardConnection?> current, Action<GuardConnection> store, CancellationToken ct)
     {
         await _opening.WaitAsync(ct);
         try
         {
-            if (known() is { IsLost: false } opened)
+            if (current() is { IsLost: false } opened)
             {
                 return opened;
             }
 
             var connection = await OpenOrStartAsync(ct);
             _release = connection.Release;
-            keep(connection);
+            store(connection);
             return connection;
         }
         finally
@@ -309,26 +309,26 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
     }
 
-    private static async Task<HeldTime> LetGoAsync(GuardConnection connection, ulong request)
+    private static async Task<FreezeResult> ThawAsync(GuardConnection connection, ulong request)
     {
         try
         {
-            var held = (await connection.CallAsync(new GuardRequest { LetGo = new GuardLetGo { Id = request } }, CancellationToken.None)).Held;
-            return new HeldTime(TimeSpan.FromMilliseconds(held.HeldMs), held.Broken.Length > 0 ? held.Broken : null);
+            var result = (await connection.CallAsync(new GuardRequest { LetGo = new GuardLetGo { Id = request } }, CancellationToken.None)).Held;
+            return new FreezeResult(TimeSpan.FromMilliseconds(result.HeldMs), result.Broken.Length > 0 ? result.Broken : null);
         }
         catch (Exception failure) when (failure is GuardLostException or DriverException)
         {
-            return new HeldTime(TimeSpan.Zero, $"it is unknown whether the processes stayed frozen the whole time: {failure.Message}");
+            return new FreezeResult(TimeSpan.Zero, $"it is unknown whether the processes stayed frozen the whole time: {failure.Message}");
         }
     }
 
-    private static Task CancelAsync(GuardConnection connection, ulong request) => TellAsync(connection, new GuardRequest { Cancel = new GuardCancel { Id = request } });
+    private static Task CancelAsync(GuardConnection connection, ulong request) => TrySendAsync(connection, new GuardRequest { Cancel = new GuardCancel { Id = request } });
 
-    private static async Task TellAsync(GuardConnection connection, GuardRequest word)
+    private static async Task TrySendAsync(GuardConnection connection, GuardRequest request)
     {
         try
         {
-            await connection.CallAsync(word, CancellationToken.None);
+            await connection.CallAsync(request, CancellationToken.None);
         }
         catch (Exception failure) when (failure is GuardLostException or DriverException)
         {
@@ -353,19 +353,19 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     // Waits for a guard that systemd manages. A guard started by this daemon would be stopped with the daemon's unit.
     private async Task<GuardConnection?> FindAsync(CancellationToken ct)
     {
-        for (var waited = TimeSpan.Zero; ; waited += SupervisorPace)
+        for (var waited = TimeSpan.Zero; ; waited += SupervisorPollInterval)
         {
             if (await GuardConnection.TryOpenAsync(_folder.Address(), ct) is { } found)
             {
                 return found;
             }
 
-            if (waited >= SupervisorPatience || !_folder.IsSupervised())
+            if (waited >= SupervisorTimeout || !_folder.IsSupervised())
             {
                 return null;
             }
 
-            await Task.Delay(SupervisorPace, ct);
+            await Task.Delay(SupervisorPollInterval, ct);
         }
     }
 

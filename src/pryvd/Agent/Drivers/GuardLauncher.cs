@@ -9,26 +9,26 @@ namespace Pryvd.Agent.Drivers;
 /// Starts a guard that is not a child of this process. The guard has its own session and another parent, so it outlives the
 /// daemon and the terminal. If systemd runs the guard as a unit, the daemon connects to that guard and never starts its own.
 /// </summary>
-/// <param name="program">The command line that runs pryvd: a path, and any arguments before the verb.</param>
-internal sealed class GuardLauncher(IReadOnlyList<string> program, string dataDir)
+/// <param name="pryvdCommand">The command line that runs pryvd: a path, and any arguments before the verb.</param>
+internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string dataDir)
 {
-    private const int PatienceMs = 15_000;
+    private const int StartTimeoutMs = 15_000;
     private const string RuntimeVariable = "DOTNET_ROOT";
     private static readonly string[] _setsid = ["/usr/bin/setsid", "/bin/setsid"];
 
     // .NET runtime settings that keep the guard small: one small heap, no background GC thread, no recompilation.
-    private static readonly string[] _smallness =
+    private static readonly string[] _lowMemorySettings =
         ["DOTNET_gcConcurrent=0", "DOTNET_TieredPGO=0", "DOTNET_GCHeapHardLimit=0x8000000", "DOTNET_GCgen0size=0x80000"];
 
     /// <summary>
     /// Where the systemd units bind-mount the executable. Each unit keeps the file that it started with, so the guard's may be
     /// outdated.
     /// </summary>
-    private const string Mounted = "/run/pryvd/program/";
+    private const string MountedFolder = "/run/pryvd/program/";
 
     /// <summary>The command line with which other processes can run this executable.</summary>
-    public static IReadOnlyList<string> OwnProgram => Environment.ProcessPath is { } path && Path.GetFileNameWithoutExtension(path) != "dotnet"
-        ? [path.StartsWith(Mounted, StringComparison.Ordinal) ? $"/usr/bin/{path[Mounted.Length..]}" : path]
+    public static IReadOnlyList<string> OwnCommand => Environment.ProcessPath is { } path && Path.GetFileNameWithoutExtension(path) != "dotnet"
+        ? [path.StartsWith(MountedFolder, StringComparison.Ordinal) ? $"/usr/bin/{path[MountedFolder.Length..]}" : path]
         : ["dotnet", Path.Combine(AppContext.BaseDirectory, "pryvd.dll")];
 
     /// <summary>The environment that pryvd needs if the .NET runtime is not installed system-wide.</summary>
@@ -51,7 +51,7 @@ internal sealed class GuardLauncher(IReadOnlyList<string> program, string dataDi
         {
             Spawn(ends[1]);
             _ = Sys.Close(ends[1]);
-            RequireReady(FirstWords.Read(ends[0], PatienceMs));
+            RequireReady(FirstLineReader.Read(ends[0], StartTimeoutMs));
         }
         finally
         {
@@ -61,32 +61,32 @@ internal sealed class GuardLauncher(IReadOnlyList<string> program, string dataDi
 
     // setsid forks again and exits, so the guard is not a child of this process. Only the three standard file descriptors are
     // inherited.
-    private void Spawn(int words)
+    private void Spawn(int outputFd)
     {
         if (_setsid.FirstOrDefault(File.Exists) is not { } setsid)
         {
             throw new DriverException("The guard could not be started: there is no setsid on this machine. Install util-linux.");
         }
 
-        using var action = new SpawnAction("/dev/null", words, words);
-        using var arguments = new NativeStrings([setsid, "--fork", .. program, GuardOptions.Verb, GuardOptions.DataDirFlag, dataDir, GuardOptions.DetachFlag]);
-        using var environment = new NativeStrings(Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(v => $"{v.Key}={v.Value}").Concat(_smallness));
+        using var action = new SpawnAction("/dev/null", outputFd, outputFd);
+        using var arguments = new NativeStrings([setsid, "--fork", .. pryvdCommand, GuardOptions.Verb, GuardOptions.DataDirFlag, dataDir, GuardOptions.DetachFlag]);
+        using var environment = new NativeStrings(Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(v => $"{v.Key}={v.Value}").Concat(_lowMemorySettings));
         if (action.Spawn(setsid, arguments, environment, out var pid) is var error && error != 0)
         {
             throw new DriverException($"The guard could not be started: {Marshal.GetPInvokeErrorMessage(error)}.");
         }
 
         using var process = ProcessHandle.Open(pid);
-        _ = process?.EndsWithin(PatienceMs);
+        _ = process?.WaitForExit(StartTimeoutMs);
         process?.Reap();
     }
 
-    private void RequireReady(string words)
+    private void RequireReady(string output)
     {
-        if (words != GuardProcess.Ready)
+        if (output != GuardProcess.Ready)
         {
             throw new DriverException(
-                words.Length > 0 ? words : $"The guard did not come up within {PatienceMs / 1000} s; {Path.Combine(dataDir, "guard", "guard.log")} may tell why.");
+                output.Length > 0 ? output : $"The guard did not come up within {StartTimeoutMs / 1000} s; {Path.Combine(dataDir, "guard", "guard.log")} may tell why.");
         }
     }
 }

@@ -8,34 +8,34 @@ namespace Pryvd.Agent.Drivers;
 /// <summary>Translates between the driver's records and the guard's messages.</summary>
 internal static class GuardMessages
 {
-    public static GuardRequest RequestOf(StartOrder order) => order.Driver switch
+    public static GuardRequest RequestOf(StartRequest request) => request.Driver switch
     {
-        Driver.Systemd => new GuardRequest { StartUnit = UnitOrderOf(order) },
-        Driver.Container => new GuardRequest { StartContainer = ContainerOrderOf(order, order.Container!) },
-        _ => new GuardRequest { Start = OrderOf(order) },
+        Driver.Systemd => new GuardRequest { StartUnit = ToUnitProto(request) },
+        Driver.Container => new GuardRequest { StartContainer = ToContainerProto(request, request.Container!) },
+        _ => new GuardRequest { Start = ToStartProto(request) },
     };
 
-    private static GuardContainerOrder ContainerOrderOf(StartOrder order, ContainerOrder container) => new()
+    private static GuardContainerOrder ToContainerProto(StartRequest request, ContainerRequest container) => new()
     {
-        Order = OrderOf(order),
+        Order = ToStartProto(request),
         Engine = container.Engine,
         Image = container.Image,
         Mounts = { container.Mounts.Select(mount => new GuardMount { Source = mount.Source, Target = mount.Target, ReadOnly = mount.IsReadOnly }) },
-        MemoryBytes = (long)order.Limits.MemoryMb << 20,
-        CpuMillis = order.Limits.CpuMillis,
-        Tasks = order.Limits.Tasks,
+        MemoryBytes = (long)request.Limits.MemoryMb << 20,
+        CpuMillis = request.Limits.CpuMillis,
+        Tasks = request.Limits.Tasks,
         Network = container.Network is { } network ? NetworkOf(network) : null,
-        Settings = EngineSettings.Of(container.Settings),
+        Settings = EngineSettings.ToJson(container.Settings),
         Volumes = { container.Settings.GetValueOrDefault(ContainerSettings.Shares, []).Select(VolumeOf) },
     };
 
     private static GuardVolume VolumeOf(string share)
     {
-        var words = ShareText.Words(share);
-        var volume = new GuardVolume { Target = words[1], Options = { ["device"] = words[0], ["type"] = words[2] } };
-        if (words.Count > 3)
+        var fields = FstabEntry.ParseFields(share);
+        var volume = new GuardVolume { Target = fields[1], Options = { ["device"] = fields[0], ["type"] = fields[2] } };
+        if (fields.Count > 3)
         {
-            volume.Options["o"] = words[3];
+            volume.Options["o"] = fields[3];
         }
 
         return volume;
@@ -43,10 +43,10 @@ internal static class GuardMessages
 
     private static GuardNetwork NetworkOf(ContainerNetwork network) => new()
     {
-        Of = network.Of,
+        Of = network.Mode,
         Node = network.Node,
         Containers = { network.Containers },
-        Programs = { network.Programs },
+        Programs = { network.HostParts },
         Names = { network.Names.ToDictionary() },
         Addresses = { network.Addresses.ToDictionary() },
         Range = network.Range,
@@ -56,40 +56,40 @@ internal static class GuardMessages
     private static IEnumerable<string> ProtocolsOf(PortProtocol protocol) =>
         protocol == PortProtocol.Both ? [PortProtocol.Tcp.Word(), PortProtocol.Udp.Word()] : [protocol.Word()];
 
-    private static GuardUnitOrder UnitOrderOf(StartOrder order) => new()
+    private static GuardUnitOrder ToUnitProto(StartRequest request) => new()
     {
-        Order = OrderOf(order),
-        MemoryBytes = (long)order.Limits.MemoryMb << 20,
-        CpuMillis = order.Limits.CpuMillis,
-        Tasks = order.Limits.Tasks,
-        StopSignal = PosixSignals.NumberOf(order.Stop.Signal),
-        StopGraceMs = order.Stop.GraceMs,
-        Settings = { order.Unit },
+        Order = ToStartProto(request),
+        MemoryBytes = (long)request.Limits.MemoryMb << 20,
+        CpuMillis = request.Limits.CpuMillis,
+        Tasks = request.Limits.Tasks,
+        StopSignal = PosixSignals.NumberOf(request.Stop.Signal),
+        StopGraceMs = request.Stop.GraceMs,
+        Settings = { request.Unit },
     };
 
-    private static GuardOrder OrderOf(StartOrder order)
+    private static GuardOrder ToStartProto(StartRequest request)
     {
         var message = new GuardOrder
         {
-            Component = order.Instance.Component,
-            Ordinal = order.Instance.Number,
-            Part = order.Instance.Part,
-            Generation = order.Generation,
-            Run = order.Run,
-            SpecVersion = order.SpecVersion,
-            Restart = order.Restart,
-            Command = { order.Command },
-            Environment = { order.Environment.Select(v => $"{v.Key}={v.Value}") },
-            WorkingDirectory = order.WorkingDirectory,
-            User = order.User ?? "",
-            Capabilities = { order.Capabilities },
-            LogFolder = order.LogFolder,
-            LogFileBytes = order.Logs.FileBytes,
-            LogFiles = order.Logs.Files,
-            StopSignal = PosixSignals.NumberOf(order.Stop.Signal),
-            StopGraceMs = order.Stop.GraceMs,
+            Component = request.Instance.Component,
+            Ordinal = request.Instance.Number,
+            Part = request.Instance.Part,
+            Generation = request.Generation,
+            Run = request.Run,
+            SpecVersion = request.SpecVersion,
+            Restart = request.Restart,
+            Command = { request.Command },
+            Environment = { request.Environment.Select(v => $"{v.Key}={v.Value}") },
+            WorkingDirectory = request.WorkingDirectory,
+            User = request.User ?? "",
+            Capabilities = { request.Capabilities },
+            LogFolder = request.LogFolder,
+            LogFileBytes = request.Logs.FileBytes,
+            LogFiles = request.Logs.Files,
+            StopSignal = PosixSignals.NumberOf(request.Stop.Signal),
+            StopGraceMs = request.Stop.GraceMs,
         };
-        if (order.LeaseEndBootMs is { } end)
+        if (request.LeaseEndBootMs is { } end)
         {
             message.LeaseEndBootMs = end;
         }
@@ -97,7 +97,7 @@ internal static class GuardMessages
         return message;
     }
 
-    public static InstanceId IdOf(GuardRun run) => InstanceId.Of(run.Component, run.Ordinal) with { Part = run.Part };
+    public static InstanceId IdOf(GuardRun run) => InstanceId.FromNumber(run.Component, run.Ordinal) with { Part = run.Part };
 
     public static DriverInstance InstanceOf(GuardRun run) => new(
         IdOf(run), run.Generation, run.Run, run.SpecVersion, run.Restart, run.Pid, run.StartedBootMs,
@@ -105,27 +105,27 @@ internal static class GuardMessages
     {
         Stop = run.StopSignal > 0 ? new StopPolicy(PosixSignals.NameOf(run.StopSignal), run.StopGraceMs) : null,
         IsStarting = run is { Pid: 0, End: null },
-        Trouble = run.Trouble,
-        ProgramEnded = run.ProgramEnded,
-        HeldUntilBootMs = run.HeldUntilBootMs,
+        Error = run.Trouble,
+        HasProcessExited = run.ProgramEnded,
+        FrozenUntilBootMs = run.HeldUntilBootMs,
     };
 
-    public static GuardCommand CommandOf(CommandOrder order) => new()
+    public static GuardCommand CommandOf(CommandRequest request) => new()
     {
-        Command = { order.Command },
-        Environment = { order.Environment.Select(v => $"{v.Key}={v.Value}") },
-        WorkingDirectory = order.WorkingDirectory,
-        User = order.User ?? "",
-        TimeoutMs = order.TimeoutMs,
-        Output = order.Output,
-        Error = order.Error,
-        Input = order.Input ?? "",
-        OutputInode = CallerFile.InodeOf(order.Output),
-        ErrorInode = CallerFile.InodeOf(order.Error),
-        InputInode = CallerFile.InodeOf(order.Input ?? ""),
-        Terminal = order.Terminal is { } size ? new GuardSize { Columns = size.Columns, Rows = size.Rows } : null,
-        Limits = order.Limits == ResourceLimits.None ? null : new GuardLimits { MemoryBytes = (long)order.Limits.MemoryMb << 20, CpuMillis = order.Limits.CpuMillis, Tasks = order.Limits.Tasks },
-        Inside = order.Inside is { } inside ? new GuardInside { Component = inside.Instance.Component, Ordinal = inside.Instance.Number, Part = inside.Instance.Part, Run = inside.Run } : null,
+        Command = { request.Command },
+        Environment = { request.Environment.Select(v => $"{v.Key}={v.Value}") },
+        WorkingDirectory = request.WorkingDirectory,
+        User = request.User ?? "",
+        TimeoutMs = request.TimeoutMs,
+        Output = request.Output,
+        Error = request.Error,
+        Input = request.Input ?? "",
+        OutputInode = CallerFile.InodeOf(request.Output),
+        ErrorInode = CallerFile.InodeOf(request.Error),
+        InputInode = CallerFile.InodeOf(request.Input ?? ""),
+        Terminal = request.Terminal is { } size ? new GuardSize { Columns = size.Columns, Rows = size.Rows } : null,
+        Limits = request.Limits == ResourceLimits.None ? null : new GuardLimits { MemoryBytes = (long)request.Limits.MemoryMb << 20, CpuMillis = request.Limits.CpuMillis, Tasks = request.Limits.Tasks },
+        Inside = request.Inside is { } inside ? new GuardInside { Component = inside.Instance.Component, Ordinal = inside.Instance.Number, Part = inside.Instance.Part, Run = inside.Run } : null,
     };
 
     private static RunEnd EndOf(GuardEnd end) => new(

@@ -15,7 +15,7 @@ public interface IDriver
     /// Starts a run unless it already exists. Fails while another run of the same instance is alive. A container starts
     /// asynchronously; if that fails, the run ends with the reason.
     /// </summary>
-    Task<DriverInstance> StartAsync(StartOrder order, CancellationToken ct);
+    Task<DriverInstance> StartAsync(StartRequest request, CancellationToken ct);
 
     /// <summary>
     /// Sends the stop signal to a run, and kills its process group after the grace period. Returns immediately; the exit is
@@ -36,7 +36,7 @@ public interface IDriver
     /// Describes the process that was listening on the run's TCP port before the run started, such as "nginx (pid 17)". Null if
     /// there is none or it is unknown.
     /// </summary>
-    Task<string?> StrangerAtAsync(InstanceId instance, long run, int port, CancellationToken ct);
+    Task<string?> FindPortConflictAsync(InstanceId instance, long run, int port, CancellationToken ct);
 
     /// <summary>Updates the stop policy that the driver uses when it has to stop the run on its own.</summary>
     Task SetStopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct);
@@ -45,16 +45,16 @@ public interface IDriver
     /// Runs a short command in the same way as instances and waits for it to exit. Cancellation kills the command. Returns null
     /// if the driver has not been started yet or is older than this daemon.
     /// </summary>
-    Task<CommandEnd?> RunAsync(CommandOrder order, CancellationToken ct);
+    Task<CommandExit?> RunAsync(CommandRequest request, CancellationToken ct);
 
     /// <summary>
     /// Freezes all processes of an instance, including its parts. They resume when thawed, when this process exits, or at the
     /// timeout. Returns null if the driver is too old to support this.
     /// </summary>
     /// <param name="instance">The instance, not one of its parts.</param>
-    /// <param name="longest">Maximum duration, counted from when the first process is frozen.</param>
+    /// <param name="maxDuration">Maximum duration, counted from when the first process is frozen.</param>
     /// <param name="ct">Cancels the freeze and resumes the processes.</param>
-    Task<HeldInstance?> HoldAsync(InstanceId instance, TimeSpan longest, CancellationToken ct);
+    Task<FrozenInstance?> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct);
 
     /// <summary>Lets the driver discard its record of an exited run, after the exit was recorded.</summary>
     Task ForgetAsync(InstanceId instance, long run, CancellationToken ct);
@@ -67,14 +67,14 @@ public interface IDriver
 }
 
 /// <summary>An instance whose processes are frozen.</summary>
-public sealed class HeldInstance(Func<Task<HeldTime>> letGo)
+public sealed class FrozenInstance(Func<Task<FreezeResult>> thaw)
 {
     /// <summary>Resumes the processes and returns once they are running.</summary>
-    public Task<HeldTime> LetGoAsync() => letGo();
+    public Task<FreezeResult> ThawAsync() => thaw();
 }
 
 /// <summary>The outcome of freezing an instance.</summary>
 /// <param name="Time">How long the instance was frozen.</param>
-/// <param name="Broken">Why the processes resumed early. Null if they stayed frozen, so that the files read in the meantime form
+/// <param name="Error">Why the processes resumed early. Null if they stayed frozen, so that the files read in the meantime form
 /// a consistent snapshot.</param>
-public sealed record HeldTime(TimeSpan Time, string? Broken);
+public sealed record FreezeResult(TimeSpan Time, string? Error);

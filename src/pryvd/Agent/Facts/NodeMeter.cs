@@ -13,7 +13,7 @@ internal sealed class NodeMeter(string dataDir)
     /// <summary>
     /// The lowest score caused by CPU load. CPUs can be shared, so a busy node still gets instances if there is no better one.
     /// </summary>
-    private const double LeastForLoad = 0.1;
+    private const double MinLoadScore = 0.1;
 
     /// <summary>Scores change in steps, so that small changes of the load are not reported.</summary>
     private const int Step = 10;
@@ -33,7 +33,7 @@ internal sealed class NodeMeter(string dataDir)
     /// <param name="disk">Fraction of the disk free.</param>
     internal static int Score(double load, double memory, double disk)
     {
-        var worst = Math.Min(Math.Min(Math.Max(2 - load, LeastForLoad), memory / SpareMemory), disk / SpareDisk);
+        var worst = Math.Min(Math.Min(Math.Max(2 - load, MinLoadScore), memory / SpareMemory), disk / SpareDisk);
         return (int)Math.Ceiling(Math.Clamp(worst, 0, 1) * 100 / Step) * Step;
     }
 

@@ -12,14 +12,14 @@ namespace Pryvd.Agent.Facts;
 /// <param name="warn">Called once for each distinct error.</param>
 internal sealed partial class TagPlugins(string folder, Action<string> warn)
 {
-    public const int MostPlugins = 32;
-    public const int MostTags = 64;
+    public const int MaxPlugins = 32;
+    public const int MaxTags = 64;
 
     private const string ScoreKey = "score";
     public const int MaxOutput = 64 << 10;
     private const int MaxValue = 255;
 
-    private readonly Dictionary<string, IReadOnlyDictionary<string, string>> _said = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, IReadOnlyDictionary<string, string>> _results = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _warned = new(StringComparer.Ordinal);
 
     /// <summary>Runs the plugins. If null, the daemon runs them itself.</summary>
@@ -29,29 +29,29 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The tags of all plugins. On a conflict, the plugin whose name sorts last wins.</summary>
-    public IReadOnlyDictionary<string, string> Tags => _said.OrderBy(p => p.Key, StringComparer.Ordinal).SelectMany(p => p.Value)
-        .Where(t => t.Key != ScoreKey).GroupBy(t => t.Key, StringComparer.Ordinal).OrderBy(g => g.Key, StringComparer.Ordinal).Take(MostTags)
+    public IReadOnlyDictionary<string, string> Tags => _results.OrderBy(p => p.Key, StringComparer.Ordinal).SelectMany(p => p.Value)
+        .Where(t => t.Key != ScoreKey).GroupBy(t => t.Key, StringComparer.Ordinal).OrderBy(g => g.Key, StringComparer.Ordinal).Take(MaxTags)
         .ToDictionary(g => g.Key, g => g.Last().Value, StringComparer.Ordinal);
 
     /// <summary>The lowest score of all plugins; null when none gave one.</summary>
-    public int? Score => _said.Values.Select(s => int.TryParse(s.GetValueOrDefault(ScoreKey), CultureInfo.InvariantCulture, out var score) ? Math.Clamp(score, 0, 100) : (int?)null).Min();
+    public int? Score => _results.Values.Select(s => int.TryParse(s.GetValueOrDefault(ScoreKey), CultureInfo.InvariantCulture, out var score) ? Math.Clamp(score, 0, 100) : (int?)null).Min();
 
-    public PluginWords Words => new(Tags, Score);
+    public PluginResults Results => new(Tags, Score);
 
     /// <summary>Runs all plugins sequentially.</summary>
-    public async Task AskAsync(CancellationToken cancel)
+    public async Task RunAllAsync(CancellationToken cancel)
     {
         var plugins = Find();
-        foreach (var gone in _said.Keys.Except(plugins).ToList())
+        foreach (var removed in _results.Keys.Except(plugins).ToList())
         {
-            _said.Remove(gone);
+            _results.Remove(removed);
         }
 
         foreach (var plugin in plugins)
         {
-            if (await AskAsync(plugin, cancel) is { } problem)
+            if (await RunOneAsync(plugin, cancel) is { } error)
             {
-                Warn(plugin, $"The tag plugin {plugin} {problem}. Its last result stays in effect.");
+                Warn(plugin, $"The tag plugin {plugin} {error}. Its last result stays in effect.");
             }
             else
             {
@@ -64,49 +64,49 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
     {
         try
         {
-            return Programs();
+            return ListExecutables();
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             Warn(folder, $"The folder {folder} of tag plugins cannot be read: {failure.Message} Their last results stay in effect.");
-            return [.. _said.Keys];
+            return [.. _results.Keys];
         }
     }
 
-    private List<string> Programs()
+    private List<string> ListExecutables()
     {
         if (!Directory.Exists(folder))
         {
             return [];
         }
 
-        if ((File.GetUnixFileMode(folder) & FactProgram.ForeignWrite) != 0)
+        if ((File.GetUnixFileMode(folder) & HostCommand.WritableByOthers) != 0)
         {
             Warn(folder, $"The folder {folder} of tag plugins can be written by others, so nothing in it is run; change that with chmod go-w.");
             return [];
         }
 
-        var programs = Directory.GetFiles(folder).Where(f => (File.GetUnixFileMode(f) & UnixFileMode.UserExecute) != 0).Order(StringComparer.Ordinal).ToList();
-        if (programs.Count > MostPlugins)
+        var executables = Directory.GetFiles(folder).Where(f => (File.GetUnixFileMode(f) & UnixFileMode.UserExecute) != 0).Order(StringComparer.Ordinal).ToList();
+        if (executables.Count > MaxPlugins)
         {
-            Warn(folder, $"The folder {folder} holds {programs.Count} tag plugins; the first {MostPlugins} are run.");
+            Warn(folder, $"The folder {folder} holds {executables.Count} tag plugins; the first {MaxPlugins} are run.");
         }
 
-        return [.. programs.Take(MostPlugins)];
+        return [.. executables.Take(MaxPlugins)];
     }
 
     /// <summary>Runs one plugin. Returns an error, or null.</summary>
-    private async Task<string?> AskAsync(string plugin, CancellationToken cancel)
+    private async Task<string?> RunOneAsync(string plugin, CancellationToken cancel)
     {
-        var (output, problem) = await FactProgram.RunAsync(Driver, [plugin], Timeout, MaxOutput, cancel);
-        if (problem is not null)
+        var (output, error) = await HostCommand.RunAsync(Driver, [plugin], Timeout, MaxOutput, cancel);
+        if (error is not null)
         {
-            return problem;
+            return error;
         }
 
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         var tags = lines.Select(l => Tag().Match(l)).ToList();
-        _said[plugin] = tags.Where(m => m.Success && m.Groups[2].Length <= MaxValue).GroupBy(m => m.Groups[1].Value).Take(MostTags).ToDictionary(g => g.Key, g => g.Last().Groups[2].Value);
+        _results[plugin] = tags.Where(m => m.Success && m.Groups[2].Length <= MaxValue).GroupBy(m => m.Groups[1].Value).Take(MaxTags).ToDictionary(g => g.Key, g => g.Last().Groups[2].Value);
         return tags.Any(m => !m.Success) ? "printed lines that are not key=value with a key of lower-case letters, digits and ._-; those were left out" : null;
     }
 
@@ -124,7 +124,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
 }
 
 /// <summary>The latest results of all plugins.</summary>
-internal sealed record PluginWords(IReadOnlyDictionary<string, string> Items, int? Score)
+internal sealed record PluginResults(IReadOnlyDictionary<string, string> Items, int? Score)
 {
-    public static readonly PluginWords None = new(new Dictionary<string, string>(), null);
+    public static readonly PluginResults None = new(new Dictionary<string, string>(), null);
 }

@@ -5,16 +5,16 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Files;
 
 /// <summary>An instance as templates see it. The field names match <c>component show -o json</c>.</summary>
-internal sealed record SeenInstance(
+internal sealed record TemplateInstance(
     string Id, string Component, int Ordinal, string Node, string Datacenter, string Address, string State, bool Healthy, IReadOnlyDictionary<string, int> Ports, InstanceRole Role);
 
 /// <summary>A node as templates see it.</summary>
-internal sealed record SeenNode(string Name, string Address, string Datacenter, string Group, string State, TagSet Tags);
+internal sealed record TemplateNode(string Name, string Address, string Datacenter, string Group, string State, TagSet Tags);
 
 /// <summary>A list together with its template value. The same object is reused while the items are equal.</summary>
-internal sealed record SeenList<T>(IReadOnlyList<T> Items, FluidValue Value)
+internal sealed record TemplateList<T>(IReadOnlyList<T> Items, FluidValue Value)
 {
-    public static SeenList<T> Of(List<T> items, SeenList<T>? former, Func<T, FluidValue> valueOf) => former is not null && former.Items.SequenceEqual(items)
-        ? former
-        : new SeenList<T>(items, ArrayValue.Create(items.ConvertAll(item => valueOf(item))));
+    public static TemplateList<T> CreateOrReuse(List<T> items, TemplateList<T>? previous, Func<T, FluidValue> valueOf) => previous is not null && previous.Items.SequenceEqual(items)
+        ? previous
+        : new TemplateList<T>(items, ArrayValue.Create(items.ConvertAll(item => valueOf(item))));
 }

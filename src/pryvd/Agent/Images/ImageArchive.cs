@@ -8,10 +8,10 @@ namespace Pryvd.Agent.Images;
 internal static class ImageArchive
 {
     private const string Manifest = "manifest.json";
-    private const string Ending = ".json";
+    private const string JsonSuffix = ".json";
     private const int IdDigits = 64;
-    public const int MostManifestBytes = 1 << 20;
-    private const byte GzipFirst = 0x1f;
+    public const int MaxManifestBytes = 1 << 20;
+    private const byte GzipMagic = 0x1f;
 
     /// <summary>
     /// Returns the image id that container engines use: the hash of the image's configuration, as named in the manifest.
@@ -20,8 +20,8 @@ internal static class ImageArchive
     public static string IdOf(string path)
     {
         var name = Path.GetFileName(Image(path, image => image.GetProperty("Config").GetString()) ?? "");
-        var digits = name.EndsWith(Ending, StringComparison.Ordinal) ? name[..^Ending.Length] : name;
-        return digits.Length == IdDigits && digits.All(char.IsAsciiHexDigitLower) ? $"sha256:{digits}" : throw NoImage(path, "its manifest names no configuration");
+        var digits = name.EndsWith(JsonSuffix, StringComparison.Ordinal) ? name[..^JsonSuffix.Length] : name;
+        return digits.Length == IdDigits && digits.All(char.IsAsciiHexDigitLower) ? $"sha256:{digits}" : throw InvalidImage(path, "its manifest names no configuration");
     }
 
     /// <summary>Returns the image's stop signal, or an empty string for the default.</summary>
@@ -33,13 +33,13 @@ internal static class ImageArchive
         {
             return Entry(path, config ?? "", content =>
             {
-                using var facts = JsonDocument.Parse(content);
-                return facts.RootElement.TryGetProperty("config", out var given) ? ImageFacts.StopSignalOf(given) : "";
+                using var document = JsonDocument.Parse(content);
+                return document.RootElement.TryGetProperty("config", out var imageConfig) ? ImageInfo.StopSignalOf(imageConfig) : "";
             });
         }
         catch (Exception damage) when (damage is JsonException or InvalidOperationException)
         {
-            throw NoImage(path, $"its configuration cannot be read: {damage.Message}");
+            throw InvalidImage(path, $"its configuration cannot be read: {damage.Message}");
         }
     }
 
@@ -68,9 +68,9 @@ internal static class ImageArchive
     public static Stream Open(string path)
     {
         var file = File.OpenRead(path);
-        var isPacked = file.ReadByte() == GzipFirst;
+        var isCompressed = file.ReadByte() == GzipMagic;
         file.Position = 0;
-        return isPacked ? new GZipStream(file, CompressionMode.Decompress) : file;
+        return isCompressed ? new GZipStream(file, CompressionMode.Decompress) : file;
     }
 
     private static T Image<T>(string path, Func<JsonElement, T> read) => Entry(path, Manifest, content => ImageIn(content, path, read));
@@ -80,13 +80,13 @@ internal static class ImageArchive
         using var archive = new TarReader(Open(path));
         while (Next(archive, path) is { } entry)
         {
-            if (entry.Name == name && entry is { DataStream: { } content, Length: <= MostManifestBytes })
+            if (entry.Name == name && entry is { DataStream: { } content, Length: <= MaxManifestBytes })
             {
                 return read(content);
             }
         }
 
-        throw NoImage(path, $"it has no {name}");
+        throw InvalidImage(path, $"it has no {name}");
     }
 
     private static TarEntry? Next(TarReader archive, string path)
@@ -97,7 +97,7 @@ internal static class ImageArchive
         }
         catch (Exception damage) when (damage is InvalidDataException or EndOfStreamException or FormatException)
         {
-            throw NoImage(path, damage.Message);
+            throw InvalidImage(path, damage.Message);
         }
     }
 
@@ -108,16 +108,16 @@ internal static class ImageArchive
             using var manifest = JsonDocument.Parse(content);
             if (manifest.RootElement.GetArrayLength() != 1)
             {
-                throw NoImage(path, $"it contains {manifest.RootElement.GetArrayLength()} images; save only one");
+                throw InvalidImage(path, $"it contains {manifest.RootElement.GetArrayLength()} images; save only one");
             }
 
             return read(manifest.RootElement[0]);
         }
         catch (Exception damage) when (damage is JsonException or InvalidOperationException or KeyNotFoundException)
         {
-            throw NoImage(path, $"its manifest cannot be read: {damage.Message}");
+            throw InvalidImage(path, $"its manifest cannot be read: {damage.Message}");
         }
     }
 
-    private static InvalidDataException NoImage(string path, string why) => new($"{path} is not a container image: {why}. Create one with 'docker save -o FILE IMAGE'.");
+    private static InvalidDataException InvalidImage(string path, string reason) => new($"{path} is not a container image: {reason}. Create one with 'docker save -o FILE IMAGE'.");
 }

@@ -13,8 +13,8 @@ namespace Pryvd.Agent.Images;
 /// </summary>
 internal static class ImageData
 {
-    private const string Ending = ".layer";
-    private const byte GzipFirst = 0x1f;
+    private const string LayerSuffix = ".layer";
+    private const byte GzipMagic = 0x1f;
     private const int BufferBytes = 64 << 10;
 
     /// <summary>Extracts the contents of the target folders from the image.</summary>
@@ -28,20 +28,20 @@ internal static class ImageData
         try
         {
             var links = new ImageLinks();
-            Collect(archive, targets, version, links.Take);
-            var places = targets.ToDictionary(target => target, target => links.Follow(target) is var place and not "/" ? place : target, StringComparer.Ordinal);
-            if (places.Any(place => place.Key != place.Value))
+            Collect(archive, targets, version, links.Add);
+            var resolvedPaths = targets.ToDictionary(target => target, target => links.Resolve(target) is var resolved and not "/" ? resolved : target, StringComparer.Ordinal);
+            if (resolvedPaths.Any(resolved => resolved.Key != resolved.Value))
             {
-                Directory.GetFiles(version, "*" + Ending).ToList().ForEach(File.Delete);
-                Collect(archive, [.. places.Values], version, (_, _) => { });
+                Directory.GetFiles(version, "*" + LayerSuffix).ToList().ForEach(File.Delete);
+                Collect(archive, [.. resolvedPaths.Values], version, (_, _) => { });
             }
 
-            return places;
+            return resolvedPaths;
         }
-        catch (Exception foreign) when (foreign is InvalidDataException or EndOfStreamException or FormatException)
+        catch (Exception failure) when (failure is InvalidDataException or EndOfStreamException or FormatException)
         {
             throw new ArtifactException(
-                $"The layers of the image cannot be read, so its data folders cannot be populated with the image's files: {foreign.Message} Save it again with 'docker save', uncompressed or with gzip.", true, foreign);
+                $"The layers of the image cannot be read, so its data folders cannot be populated with the image's files: {failure.Message} Save it again with 'docker save', uncompressed or with gzip.", true, failure);
         }
     }
 
@@ -52,72 +52,72 @@ internal static class ImageData
     /// <exception cref="IOException">The folder could not be written.</exception>
     public static void Fill(string version, string target, string folder)
     {
-        var unfinished = folder + "~";
-        WholeFolder.Delete(unfinished);
-        Directory.CreateDirectory(unfinished);
-        var filled = new LayeredFolder(unfinished, target);
-        foreach (var layer in Directory.GetFiles(version, "*" + Ending).Order(StringComparer.Ordinal))
+        var staging = folder + "~";
+        DirectoryTree.Delete(staging);
+        Directory.CreateDirectory(staging);
+        var filled = new LayeredFolder(staging, target);
+        foreach (var layer in Directory.GetFiles(version, "*" + LayerSuffix).Order(StringComparer.Ordinal))
         {
-            Each(layer, filled.Remove);
-            Each(layer, filled.Add);
+            ForEachEntry(layer, filled.Remove);
+            ForEachEntry(layer, filled.Add);
         }
 
-        Directory.Move(unfinished, folder);
+        Directory.Move(staging, folder);
     }
 
-    private static void Each(string layer, Action<TarEntry> take)
+    private static void ForEachEntry(string layer, Action<TarEntry> action)
     {
         using var file = File.OpenRead(layer);
         using var entries = new TarReader(file);
         while (entries.GetNextEntry() is { } entry)
         {
-            take(entry);
+            action(entry);
         }
     }
 
-    private static void Collect(string archive, IReadOnlyList<string> targets, string version, Action<int, TarEntry> seen)
+    private static void Collect(string archive, IReadOnlyList<string> targets, string version, Action<int, TarEntry> onEntry)
     {
         var layers = ImageArchive.LayersOf(archive);
         using var entries = new TarReader(ImageArchive.Open(archive));
         while (entries.GetNextEntry() is { } entry)
         {
-            var places = Enumerable.Range(0, layers.Length).Where(at => layers[at] == entry.Name).ToList();
-            if (places.Count > 0 && entry.DataStream is { } content)
+            var layerIndexes = Enumerable.Range(0, layers.Length).Where(at => layers[at] == entry.Name).ToList();
+            if (layerIndexes.Count > 0 && entry.DataStream is { } content)
             {
-                Collect(content, targets, PathOf(version, places[0]), part => places.ForEach(at => seen(at, part)));
-                places.Skip(1).Where(_ => File.Exists(PathOf(version, places[0]))).ToList().ForEach(at => File.Copy(PathOf(version, places[0]), PathOf(version, at)));
+                Collect(content, targets, PathOf(version, layerIndexes[0]), part => layerIndexes.ForEach(at => onEntry(at, part)));
+                layerIndexes.Skip(1).Where(_ => File.Exists(PathOf(version, layerIndexes[0]))).ToList().ForEach(at => File.Copy(PathOf(version, layerIndexes[0]), PathOf(version, at)));
             }
         }
     }
 
-    private static string PathOf(string version, int layer) => Path.Combine(version, layer.ToString("D4", CultureInfo.InvariantCulture) + Ending);
+    private static string PathOf(string version, int layer) => Path.Combine(version, layer.ToString("D4", CultureInfo.InvariantCulture) + LayerSuffix);
 
-    private static void Collect(Stream layer, IReadOnlyList<string> targets, string path, Action<TarEntry> seen)
+    private static void Collect(Stream layer, IReadOnlyList<string> targets, string path, Action<TarEntry> onEntry)
     {
-        var room = new SpareRoom(Path.GetDirectoryName(path)!);
-        TarWriter? kept = null;
+        var freeSpace = new ArtifactSpaceCheck(Path.GetDirectoryName(path)!);
+        TarWriter? writer = null;
         try
         {
-            using var entries = new TarReader(Unpacked(layer), leaveOpen: true);
+            using var entries = new TarReader(Decompress(layer), leaveOpen: true);
             while (entries.GetNextEntry() is { } entry)
             {
-                seen(entry);
-                if (targets.Any(target => LayeredFolder.Concerns(entry, target)))
+                onEntry(entry);
+                if (targets.Any(target => LayeredFolder.Affects(entry, target)))
                 {
-                    room.Take((int)Math.Min(entry.Length, int.MaxValue));
-                    kept ??= new TarWriter(File.Create(path));
-                    kept.WriteEntry(entry);
+                    freeSpace.BeforeWrite((int)Math.Min(entry.Length, int.MaxValue));
+                    writer ??= new TarWriter(File.Create(path));
+                    writer.WriteEntry(entry);
                 }
             }
         }
         finally
         {
-            kept?.Dispose();
+            writer?.Dispose();
         }
     }
 
     /// <summary>A compressed archive cannot be rewound, so the layer's magic bytes are inspected in a buffer.</summary>
-    private static Stream Unpacked(Stream layer)
+    private static Stream Decompress(Stream layer)
     {
         var buffered = PipeReader.Create(layer, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true));
         var first = buffered.ReadAsync().AsTask().GetAwaiter().GetResult().Buffer;
@@ -126,8 +126,8 @@ internal static class ImageData
             throw new InvalidDataException("they are compressed with zstd.");
         }
 
-        var isPacked = first.FirstSpan is [GzipFirst, ..];
+        var isCompressed = first.FirstSpan is [GzipMagic, ..];
         buffered.AdvanceTo(first.Start);
-        return isPacked ? new GZipStream(buffered.AsStream(), CompressionMode.Decompress) : buffered.AsStream();
+        return isCompressed ? new GZipStream(buffered.AsStream(), CompressionMode.Decompress) : buffered.AsStream();
     }
 }

@@ -14,11 +14,11 @@ namespace Pryvd.Agent.Images;
 /// </summary>
 internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactStore store)
 {
-    private const int PullPatienceMs = 10 * 60_000;
-    private const int PieceBytes = 128 << 10;
-    private const int EndBytes = 1_024;
+    private const int PullTimeoutMs = 10 * 60_000;
+    private const int ChunkBytes = 128 << 10;
+    private const int TrailerBytes = 1_024;
 
-    private static readonly string[] _refusals = ["denied", "unauthorized", "authentication", "credentials"];
+    private static readonly string[] _authErrorKeywords = ["denied", "unauthorized", "authentication", "credentials"];
 
     private readonly RegistryLogins _logins = new(host, leader);
     private readonly NodeImages _images = new(host.Options.ContainerEngine);
@@ -26,28 +26,28 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
 
     /// <summary>Exports an image into the artifact store.</summary>
     /// <param name="name">For example redis:7.</param>
-    /// <param name="isPulled">Whether to pull even if the engine already has the image.</param>
+    /// <param name="forcePull">Whether to pull even if the engine already has the image.</param>
     /// <exception cref="Guard.GuardException">The engine or the registry rejected the request.</exception>
     /// <exception cref="ArtifactException">There is no space.</exception>
-    public async Task<ArtifactContent> TakeAsync(string name, bool isPulled, CancellationToken cancel)
+    public async Task<ArtifactContent> ExportAsync(string name, bool forcePull, CancellationToken cancel)
     {
         RequireName(name);
         var engine = _images.Engine;
-        var login = await _logins.OfAsync(name, cancel);
-        var (image, kept) = await Task.Run(() => Find(engine, name, login, isPulled), cancel);
+        var login = await _logins.GetAuthAsync(name, cancel);
+        var (image, pullError) = await Task.Run(() => Find(engine, name, login, forcePull), cancel);
         var id = image.GetProperty("Id").GetString()!;
         _owned.Renew(id);
-        var (sha256, size) = Known(id) ?? await store.TakeAsync(part => Task.Run(() => Write(engine, id, part), cancel));
-        return new ArtifactContent { Sha256 = sha256, Size = size, ImageId = id, StopSignal = ImageFacts.StopSignalOf(image.GetProperty("Config")), PresentId = PresentId(name, id), Kept = kept };
+        var (sha256, size) = FindExistingArtifact(id) ?? await store.ImportAsync(part => Task.Run(() => Write(engine, id, part), cancel));
+        return new ArtifactContent { Sha256 = sha256, Size = size, ImageId = id, StopSignal = ImageInfo.StopSignalOf(image.GetProperty("Config")), PresentId = PresentId(name, id), Kept = pullError };
     }
 
     /// <summary>
     /// Returns the image id that the cluster currently runs under this name. If there are several, one that differs from the new
     /// id is preferred.
     /// </summary>
-    private string PresentId(string name, string id) => Programs.Where(program => program.Image?.Name == name).Select(program => program.Image!.Id).OrderBy(present => present == id).FirstOrDefault() ?? "";
+    private string PresentId(string name, string id) => ProcessSpecs.Where(spec => spec.Image?.Name == name).Select(spec => spec.Image!.Id).OrderBy(present => present == id).FirstOrDefault() ?? "";
 
-    private IEnumerable<ComponentSpec> Programs => host.Session?.Store.Read().State.Running.Components.Values.SelectMany(component => component.Spec.Programs) ?? [];
+    private IEnumerable<ComponentSpec> ProcessSpecs => host.Session?.Store.Read().State.Running.Components.Values.SelectMany(component => component.Spec.ProcessSpecs) ?? [];
 
     private static void RequireName(string name)
     {
@@ -57,12 +57,12 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         }
     }
 
-    private (JsonElement Image, string Kept) Find(Engine engine, string name, string login, bool isPulled)
+    private (JsonElement Image, string Kept) Find(Engine engine, string name, string login, bool forcePull)
     {
-        var known = engine.Find($"/images/{name}/json");
-        if (known is not null && !isPulled)
+        var local = engine.Find($"/images/{name}/json");
+        if (local is not null && !forcePull)
         {
-            return (known.Value, "");
+            return (local.Value, "");
         }
 
         var idsBefore = OwnedImages.IdsIn(engine);
@@ -70,10 +70,10 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         {
             Pull(engine, name, login);
         }
-        catch (EngineException refusal) when (known is not null)
+        catch (EngineException failure) when (local is not null)
         {
             // Falls back to the local image. A locally built image, for example, is in no registry.
-            return (known.Value, refusal.Message);
+            return (local.Value, failure.Message);
         }
 
         var pulled = engine.Find($"/images/{name}/json") ?? throw new EngineException("the registry returned a different image.");
@@ -86,20 +86,20 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         var hasTag = name.LastIndexOf(':') > name.LastIndexOf('/');
         try
         {
-            using var answer = engine.Ask("POST", $"/images/create?fromImage={Uri.EscapeDataString(hasTag ? name : $"{name}:latest")}", patienceMs: PullPatienceMs, login: login);
-            answer.Require();
-            EngineProgress.Require(answer.Text());
+            using var answer = engine.Send("POST", $"/images/create?fromImage={Uri.EscapeDataString(hasTag ? name : $"{name}:latest")}", timeoutMs: PullTimeoutMs, login: login);
+            answer.EnsureSuccess();
+            EngineProgress.EnsureSuccess(answer.Text());
         }
-        catch (EngineException refusal)
+        catch (EngineException failure)
         {
-            throw new EngineException($"it has no such image, and pulling from the registry failed: {refusal.Message.TrimEnd('.', '\n')}. {AdviceFor(name, refusal.Message)}");
+            throw new EngineException($"it has no such image, and pulling from the registry failed: {failure.Message.TrimEnd('.', '\n')}. {AdviceFor(name, failure.Message)}");
         }
     }
 
     /// <summary>Returns advice for the operator after a failed pull.</summary>
     /// <param name="name">Name of the image.</param>
     /// <param name="reason">The engine's error message.</param>
-    internal static string AdviceFor(string name, string reason) => _refusals.Any(word => reason.Contains(word, StringComparison.OrdinalIgnoreCase))
+    internal static string AdviceFor(string name, string reason) => _authErrorKeywords.Any(word => reason.Contains(word, StringComparison.OrdinalIgnoreCase))
         ? $"Check the name. If the registry requires a login: pryvd var set --secret {RegistryLogins.KeyOf(name)}=@FILE, with USER:PASSWORD in the file."
         : $"Check the name, and that this node can reach the registry. To work without a registry, run 'docker save -o image.tar {name}' where the image is, put the file next to the component file, and set 'image: ./image.tar'.";
 
@@ -107,28 +107,28 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     /// Returns the artifact under which the cluster already has the image. A new export might not be byte-identical, which would
     /// restart all instances.
     /// </summary>
-    private (string Sha256, long Size)? Known(string id) => Programs
-        .Where(program => program.Image?.Id == id)
-        .Select(program => ((string, long)?)(program.Artifact!.Sha256, program.Artifact.Size))
+    private (string Sha256, long Size)? FindExistingArtifact(string id) => ProcessSpecs
+        .Where(spec => spec.Image?.Id == id)
+        .Select(spec => ((string, long)?)(spec.Artifact!.Sha256, spec.Artifact.Size))
         .FirstOrDefault();
 
     private static void Write(Engine engine, string id, string path)
     {
-        using var answer = engine.Ask("GET", $"/images/{id}/get", patienceMs: PullPatienceMs);
-        answer.Require();
+        using var answer = engine.Send("GET", $"/images/{id}/get", timeoutMs: PullTimeoutMs);
+        answer.EnsureSuccess();
         using var file = File.Create(path);
-        var room = new SpareRoom(Path.GetDirectoryName(path)!);
-        var piece = new byte[PieceBytes];
-        while (answer.Read(piece) is var length and > 0)
+        var freeSpace = new ArtifactSpaceCheck(Path.GetDirectoryName(path)!);
+        var chunk = new byte[ChunkBytes];
+        while (answer.Read(chunk) is var length and > 0)
         {
-            room.Take(length);
-            file.Write(piece, 0, length);
+            freeSpace.BeforeWrite(length);
+            file.Write(chunk, 0, length);
         }
 
         // A truncated response looks like a complete one, so check for the two empty blocks that end a tar archive.
-        var end = new byte[EndBytes];
-        file.Seek(-Math.Min(EndBytes, file.Length), SeekOrigin.End);
-        if (file.Read(end) != EndBytes || end.Any(one => one != 0))
+        var end = new byte[TrailerBytes];
+        file.Seek(-Math.Min(TrailerBytes, file.Length), SeekOrigin.End);
+        if (file.Read(end) != TrailerBytes || end.Any(one => one != 0))
         {
             throw new EngineException("the container engine's response was cut short. Try again.");
         }

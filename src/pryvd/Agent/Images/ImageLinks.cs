@@ -9,14 +9,14 @@ namespace Pryvd.Agent.Images;
 internal sealed class ImageLinks
 {
     // The same limit as the kernel's.
-    private const int MostSteps = 40;
+    private const int MaxLinkDepth = 40;
 
     // Sorted by layer, because an archive stores the layers in any order.
     private readonly SortedDictionary<int, Dictionary<string, string?>> _layers = [];
 
     /// <summary>Records an entry of a layer.</summary>
     /// <param name="layer">Index of the layer, lowest first.</param>
-    public void Take(int layer, TarEntry entry)
+    public void Add(int layer, TarEntry entry)
     {
         var path = LayeredFolder.PathOf(entry.Name);
         if (!_layers.TryGetValue(layer, out var links))
@@ -28,9 +28,9 @@ internal sealed class ImageLinks
         {
             links[path] = entry.LinkName;
         }
-        else if (LayeredFolder.GoneAt(path) is { } gone)
+        else if (LayeredFolder.WhiteoutTarget(path) is { } deleted)
         {
-            links[gone] = null;
+            links[deleted] = null;
         }
         else if (entry.EntryType == TarEntryType.Directory)
         {
@@ -40,26 +40,26 @@ internal sealed class ImageLinks
     }
 
     /// <summary>Returns the real path in the image, with all links resolved.</summary>
-    public string Follow(string path)
+    public string Resolve(string path)
     {
-        var (done, left) = ("", new Stack<string>(Parts(path)));
-        for (var steps = 0; left.TryPop(out var part);)
+        var (resolved, remaining) = ("", new Stack<string>(ReversedSegments(path)));
+        for (var steps = 0; remaining.TryPop(out var segment);)
         {
-            var next = part == ".." ? Path.GetDirectoryName(done) ?? "" : $"{done}/{part}";
-            if (Find(next) is not { } target || ++steps > MostSteps)
+            var next = segment == ".." ? Path.GetDirectoryName(resolved) ?? "" : $"{resolved}/{segment}";
+            if (Find(next) is not { } target || ++steps > MaxLinkDepth)
             {
-                done = next == "/" ? "" : next;
+                resolved = next == "/" ? "" : next;
                 continue;
             }
 
-            done = target.StartsWith('/') ? "" : done;
-            Parts(target).ToList().ForEach(left.Push);
+            resolved = target.StartsWith('/') ? "" : resolved;
+            ReversedSegments(target).ToList().ForEach(remaining.Push);
         }
 
-        return done.Length == 0 ? "/" : done;
+        return resolved.Length == 0 ? "/" : resolved;
     }
 
     private string? Find(string path) => _layers.Values.Reverse().Select(layer => (IsThere: layer.TryGetValue(path, out var target), target)).FirstOrDefault(found => found.IsThere).target;
 
-    private static IEnumerable<string> Parts(string path) => path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(part => part != ".").Reverse();
+    private static IEnumerable<string> ReversedSegments(string path) => path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(segment => segment != ".").Reverse();
 }

@@ -7,9 +7,9 @@ namespace Pryvd.Agent.Images;
 /// <summary>Resolves an image's user name to numeric ids, so that the user can own its folders on the host.</summary>
 internal static class ImageUser
 {
-    private const int NameAt = 0;
-    private const int NumberAt = 2;
-    private const int GroupAt = 3;
+    private const int NameField = 0;
+    private const int IdField = 2;
+    private const int GroupField = 3;
 
     /// <summary>Returns the user id and group id.</summary>
     /// <param name="image">The image id.</param>
@@ -23,19 +23,19 @@ internal static class ImageUser
             return (0, 0);
         }
 
-        if (Number(name) is { } known && (group.Length == 0 || Number(group) is not null))
+        if (Number(name) is { } userId && (group.Length == 0 || Number(group) is not null))
         {
-            return (known, Number(group) ?? 0);
+            return (userId, Number(group) ?? 0);
         }
 
-        var container = engine.Post("/containers/create", ContainerOrders.Empty(image))
+        var container = engine.Post("/containers/create", ContainerRequests.Empty(image))
             .GetProperty("Id").GetString();
         try
         {
-            var account = Lines(engine, container!, "/etc/passwd").FirstOrDefault(line => line[NameAt] == name || line[NumberAt] == name);
-            var groupLine = group.Length == 0 ? null : Lines(engine, container!, "/etc/group").FirstOrDefault(line => line[NameAt] == group);
-            return (account is null ? null : Number(account[NumberAt])) is { } number
-                ? (number, Number(group) ?? Number(groupLine?[NumberAt] ?? account!.ElementAtOrDefault(GroupAt) ?? "") ?? 0)
+            var account = Lines(engine, container!, "/etc/passwd").FirstOrDefault(line => line[NameField] == name || line[IdField] == name);
+            var groupLine = group.Length == 0 ? null : Lines(engine, container!, "/etc/group").FirstOrDefault(line => line[NameField] == group);
+            return (account is null ? null : Number(account[IdField])) is { } number
+                ? (number, Number(group) ?? Number(groupLine?[IdField] ?? account!.ElementAtOrDefault(GroupField) ?? "") ?? 0)
                 : throw new EngineException($"The image has no user '{name}'. Name one that its /etc/passwd has, or a number.");
         }
         finally
@@ -48,10 +48,10 @@ internal static class ImageUser
 
     private static List<string[]> Lines(Engine engine, string container, string path)
     {
-        using var answer = engine.Ask("GET", $"/containers/{container}/archive?path={path}");
-        answer.Require();
+        using var answer = engine.Send("GET", $"/containers/{container}/archive?path={path}");
+        answer.EnsureSuccess();
         using var archive = new TarReader(answer.Body);
         using var text = new StreamReader(archive.GetNextEntry()?.DataStream ?? Stream.Null);
-        return [.. text.ReadToEnd().Split('\n').Select(line => line.Split(':')).Where(line => line.Length >= GroupAt)];
+        return [.. text.ReadToEnd().Split('\n').Select(line => line.Split(':')).Where(line => line.Length >= GroupField)];
     }
 }

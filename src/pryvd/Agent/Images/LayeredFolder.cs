@@ -11,84 +11,84 @@ namespace Pryvd.Agent.Images;
 /// <param name="target">The folder's path in the image.</param>
 internal sealed class LayeredFolder(string folder, string target)
 {
-    private const string Gone = ".wh.";
-    private const string AllGone = ".wh..wh..opq";
+    private const string WhiteoutPrefix = ".wh.";
+    private const string OpaqueWhiteout = ".wh..wh..opq";
 
     /// <summary>Whether an entry of a layer changes the folder at the path.</summary>
-    public static bool Concerns(TarEntry entry, string target)
+    public static bool Affects(TarEntry entry, string target)
     {
         var path = PathOf(entry.Name);
-        return GoneAt(path) is { } gone ? IsIn(gone, target) || IsIn(target, gone) : IsIn(path, target);
+        return WhiteoutTarget(path) is { } deleted ? IsIn(deleted, target) || IsIn(target, deleted) : IsIn(path, target);
     }
 
     /// <summary>Applies the entry if it is a whiteout. Call this for all entries of a layer before <see cref="Add"/>.</summary>
     public void Remove(TarEntry entry)
     {
-        if (GoneAt(PathOf(entry.Name)) is not { } gone)
+        if (WhiteoutTarget(PathOf(entry.Name)) is not { } deleted)
         {
             return;
         }
 
-        if (IsIn(target, gone) || Path.GetFileName(entry.Name) == AllGone)
+        if (IsIn(target, deleted) || Path.GetFileName(entry.Name) == OpaqueWhiteout)
         {
-            var emptied = IsIn(target, gone) ? folder : PlaceOf(gone);
+            var emptied = IsIn(target, deleted) ? folder : HostPathOf(deleted);
             (Directory.Exists(emptied) ? Directory.GetFileSystemEntries(emptied!) : []).ToList().ForEach(Delete);
         }
-        else if (PlaceOf(gone) is { } place)
+        else if (HostPathOf(deleted) is { } hostPath)
         {
-            Delete(place);
+            Delete(hostPath);
         }
     }
 
     public void Add(TarEntry entry)
     {
         var path = PathOf(entry.Name);
-        if (GoneAt(path) is not null || !IsIn(path, target) || PlaceOf(path) is not { } place || !Make(entry, place))
+        if (WhiteoutTarget(path) is not null || !IsIn(path, target) || HostPathOf(path) is not { } hostPath || !TryCreate(entry, hostPath))
         {
             return;
         }
 
-        if (Libc.ChangeOwner(place, (uint)entry.Uid, (uint)entry.Gid) != 0)
+        if (Libc.ChangeOwner(hostPath, (uint)entry.Uid, (uint)entry.Gid) != 0)
         {
-            throw new IOException($"The owner of {place} could not be changed: {Libc.LastError()}.");
+            throw new IOException($"The owner of {hostPath} could not be changed: {Libc.LastError()}.");
         }
 
         if (entry.EntryType != TarEntryType.SymbolicLink)
         {
-            File.SetUnixFileMode(place, entry.Mode);
+            File.SetUnixFileMode(hostPath, entry.Mode);
         }
     }
 
     /// <returns>Whether the entry was created. Devices and other special files are skipped.</returns>
-    private bool Make(TarEntry entry, string place)
+    private bool TryCreate(TarEntry entry, string hostPath)
     {
         if (entry.EntryType == TarEntryType.Directory)
         {
-            if (!IsFolder(place))
+            if (!IsFolder(hostPath))
             {
-                Delete(place);
-                Directory.CreateDirectory(place);
+                Delete(hostPath);
+                Directory.CreateDirectory(hostPath);
             }
 
             return true;
         }
 
-        if (place == folder)
+        if (hostPath == folder)
         {
             return false;
         }
 
-        Delete(place);
+        Delete(hostPath);
         switch (entry.EntryType)
         {
             case TarEntryType.RegularFile or TarEntryType.V7RegularFile:
-                entry.ExtractToFile(place, overwrite: false);
+                entry.ExtractToFile(hostPath, overwrite: false);
                 return true;
             case TarEntryType.SymbolicLink when entry.LinkName.Length > 0:
-                File.CreateSymbolicLink(place, entry.LinkName);
+                File.CreateSymbolicLink(hostPath, entry.LinkName);
                 return true;
-            case TarEntryType.HardLink when PathOf(entry.LinkName) is var other && IsIn(other, target) && PlaceOf(other) is { } source && File.Exists(source) && new FileInfo(source).LinkTarget is null:
-                File.Copy(source, place);
+            case TarEntryType.HardLink when PathOf(entry.LinkName) is var other && IsIn(other, target) && HostPathOf(other) is { } source && File.Exists(source) && new FileInfo(source).LinkTarget is null:
+                File.Copy(source, hostPath);
                 return true;
             default:
                 return false;
@@ -96,50 +96,50 @@ internal sealed class LayeredFolder(string folder, string target)
     }
 
     /// <summary>Maps a path in the image to the host. Returns null if one of its parents is not a real directory.</summary>
-    private string? PlaceOf(string path)
+    private string? HostPathOf(string path)
     {
-        var place = folder;
+        var hostPath = folder;
         foreach (var part in path[target.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries))
         {
-            if (!IsFolder(place))
+            if (!IsFolder(hostPath))
             {
                 return null;
             }
 
-            place = Path.Combine(place, part);
+            hostPath = Path.Combine(hostPath, part);
         }
 
-        return place;
+        return hostPath;
     }
 
-    private static bool IsFolder(string place) => new DirectoryInfo(place) is { Exists: true, LinkTarget: null };
+    private static bool IsFolder(string hostPath) => new DirectoryInfo(hostPath) is { Exists: true, LinkTarget: null };
 
-    private static void Delete(string place)
+    private static void Delete(string hostPath)
     {
-        if (IsFolder(place))
+        if (IsFolder(hostPath))
         {
-            WholeFolder.Delete(place);
+            DirectoryTree.Delete(hostPath);
         }
         else
         {
-            File.Delete(place);
+            File.Delete(hostPath);
         }
     }
 
     /// <summary>Returns the path that a whiteout entry deletes, or null if the entry is not a whiteout.</summary>
-    public static string? GoneAt(string path)
+    public static string? WhiteoutTarget(string path)
     {
-        var (above, name) = (path[..path.LastIndexOf('/')], path[(path.LastIndexOf('/') + 1)..]);
-        if (name == AllGone)
+        var (parent, name) = (path[..path.LastIndexOf('/')], path[(path.LastIndexOf('/') + 1)..]);
+        if (name == OpaqueWhiteout)
         {
-            return above;
+            return parent;
         }
 
-        return name.StartsWith(Gone, StringComparison.Ordinal) ? $"{above}/{name[Gone.Length..]}" : null;
+        return name.StartsWith(WhiteoutPrefix, StringComparison.Ordinal) ? $"{parent}/{name[WhiteoutPrefix.Length..]}" : null;
     }
 
     // Names begin with "./", "/" or neither.
     public static string PathOf(string name) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(name, "/"));
 
-    private static bool IsIn(string path, string above) => path == above || above is "" or "/" || path.StartsWith(above + "/", StringComparison.Ordinal);
+    private static bool IsIn(string path, string parent) => path == parent || parent is "" or "/" || path.StartsWith(parent + "/", StringComparison.Ordinal);
 }

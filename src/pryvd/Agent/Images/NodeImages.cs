@@ -13,19 +13,19 @@ namespace Pryvd.Agent.Images;
 /// <param name="enginePath">The engine's socket, or null to try the default paths.</param>
 internal sealed class NodeImages(string? enginePath)
 {
-    private const int LoadPatienceMs = 10 * 60_000;
+    private const int LoadTimeoutMs = 10 * 60_000;
 
-    private const int MostWords = 300;
+    private const int MaxErrorLength = 300;
 
     /// <summary>Folder in a home that stores the hashes of the initial contents of writable files.</summary>
-    private const string Marks = ".pryvd-files";
+    private const string HashFolder = ".pryvd-files";
 
     private const string NoSpace = "no space left on device";
 
-    private static readonly string[] _usualPaths = ["/run/docker.sock", "/run/podman/podman.sock"];
+    private static readonly string[] _defaultSockets = ["/run/docker.sock", "/run/podman/podman.sock"];
 
     /// <summary>Looked up on each access, so that an engine installed later is found.</summary>
-    public Engine Engine => new(enginePath ?? _usualPaths.FirstOrDefault(File.Exists) ?? _usualPaths[^1]);
+    public Engine Engine => new(enginePath ?? _defaultSockets.FirstOrDefault(File.Exists) ?? _defaultSockets[^1]);
 
     /// <summary>Whether the engine still has the version's image, which an operator may have removed.</summary>
     /// <param name="version">Folder of the version.</param>
@@ -34,7 +34,7 @@ internal sealed class NodeImages(string? enginePath)
     {
         try
         {
-            return ImageFacts.Read(version) is { } facts && Engine.Find($"/images/{facts.Id}/json") is not null;
+            return ImageInfo.Read(version) is { } image && Engine.Find($"/images/{image.Id}/json") is not null;
         }
         catch (GuardException failure)
         {
@@ -45,18 +45,18 @@ internal sealed class NodeImages(string? enginePath)
     /// <summary>Loads an image into the engine unless it is already there.</summary>
     /// <param name="archive">Path of the artifact.</param>
     /// <exception cref="ArtifactException">The engine rejected the image, or it cannot run on this node.</exception>
-    public ImageFacts Load(string archive, ComponentSpec spec)
+    public ImageInfo Load(string archive, ComponentSpec spec)
     {
         try
         {
             var engine = Engine;
-            RequireOwnNumbers(engine.Find("/info"));
-            var known = engine.Find($"/images/{spec.Image!.Id}/json");
-            var image = known ?? Loaded(engine, archive, spec.Image);
-            RequireProcessor(image, spec.Image);
+            RequireNoUserRemapping(engine.Find("/info"));
+            var existing = engine.Find($"/images/{spec.Image!.Id}/json");
+            var image = existing ?? LoadArchive(engine, archive, spec.Image);
+            RequireArchitecture(image, spec.Image);
             var (id, config) = (image.GetProperty("Id").GetString()!, image.GetProperty("Config"));
             var (user, group) = ImageUser.Find(engine, id, spec.UserAndGroup ?? Text(config, "User"));
-            return new ImageFacts(id, user, group, Names(config, "Volumes"), Texts(config, "Env"), known is null);
+            return new ImageInfo(id, user, group, Names(config, "Volumes"), Strings(config, "Env"), existing is null);
         }
         catch (GuardException failure)
         {
@@ -67,14 +67,14 @@ internal sealed class NodeImages(string? enginePath)
     /// <summary>Removes the image of a version that is no longer needed, unless the image is still in use.</summary>
     public void Forget(string version)
     {
-        if (ImageFacts.Read(version) is not { IsOurs: true } facts)
+        if (ImageInfo.Read(version) is not { IsOurs: true } image)
         {
             return;
         }
 
         try
         {
-            Engine.Delete($"/images/{facts.Id}");
+            Engine.Delete($"/images/{image.Id}");
         }
         catch (GuardException)
         {
@@ -84,24 +84,24 @@ internal sealed class NodeImages(string? enginePath)
 
     /// <summary>Adds the image and the mounts of the home's folders to a start request.</summary>
     /// <exception cref="IOException">The image is missing, or a folder cannot be created.</exception>
-    public StartOrder Complete(StartOrder order)
+    public StartRequest Complete(StartRequest request)
     {
-        var container = order.Container!;
-        var facts = ImageFacts.Read(container.Version) ?? throw new FileNotFoundException($"The image of {order.Instance} is not ready on this node.");
-        var locked = container.Settings.GetValueOrDefault(ContainerSettings.ReadOnlyData, []);
+        var container = request.Container!;
+        var image = ImageInfo.Read(container.Version) ?? throw new FileNotFoundException($"The image of {request.Instance} is not ready on this node.");
+        var readOnly = container.Settings.GetValueOrDefault(ContainerSettings.ReadOnlyData, []);
 
         // Outer folders come first, so that they are populated from the image before nested ones are created.
-        var mounts = Targets(container.Data, facts.Volumes, container.Folders).OrderBy(target => container.PlaceOf(target).Length)
-            .Select(target => new ContainerMount(FolderOf(container, target, facts), target, locked.Contains(target))).ToList();
+        var mounts = Targets(container.Data, image.Volumes, container.Folders).OrderBy(target => container.HomePathOf(target).Length)
+            .Select(target => new ContainerMount(FolderOf(container, target, image), target, readOnly.Contains(target))).ToList();
         if (container.Files is { } files)
         {
             // The files may have been rendered before the image's user was known.
-            Directory.GetFiles(files, "*", SearchOption.AllDirectories).ToList().ForEach(path => facts.Account?.Own(path, withContents: false));
+            Directory.GetFiles(files, "*", SearchOption.AllDirectories).ToList().ForEach(path => image.Account?.Chown(path, recursive: false));
             mounts.Add(new ContainerMount(files, files, IsReadOnly: true));
             mounts.AddRange(container.FileMounts);
         }
 
-        return order with { Container = container with { Engine = Engine.Path, Image = facts.Id, Mounts = mounts } };
+        return request with { Container = container with { Engine = Engine.Path, Image = image.Id, Mounts = mounts } };
     }
 
     /// <summary>
@@ -121,7 +121,7 @@ internal sealed class NodeImages(string? enginePath)
     public static SortedDictionary<string, string> EnvironmentOf(string version, IReadOnlyDictionary<string, string> own)
     {
         var all = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        foreach (var line in ImageFacts.Read(version)?.Environment ?? [])
+        foreach (var line in ImageInfo.Read(version)?.Environment ?? [])
         {
             all[line.Split('=')[0]] = line[(line.IndexOf('=', StringComparison.Ordinal) + 1)..];
         }
@@ -136,23 +136,23 @@ internal sealed class NodeImages(string? enginePath)
 
     // The home stores each folder under its container path. The files are made owned by the container's user, regardless of who
     // wrote them.
-    internal static string FolderOf(ContainerOrder container, string target, ImageFacts facts)
+    internal static string FolderOf(ContainerRequest container, string target, ImageInfo image)
     {
-        var place = container.PlaceOf(target);
-        RequireNoLink(container.Home, place, target);
-        var folder = container.Home + place;
-        if (container.Written.Contains(place[1..], StringComparer.Ordinal))
+        var homePath = container.HomePathOf(target);
+        RequireNoLink(container.Home, homePath, target);
+        var folder = container.Home + homePath;
+        if (container.WritableFiles.Contains(homePath[1..], StringComparer.Ordinal))
         {
-            MakeWay(folder, facts);
-            new WrittenFile(folder, $"{container.Home}/{Marks}/{place[1..].Replace('/', '~')}").Bring($"{container.Files}{place}", path => facts.Account?.Own(path, withContents: false));
+            EnsureParent(folder, image);
+            new WritableFile(folder, $"{container.Home}/{HashFolder}/{homePath[1..].Replace('/', '~')}").Update($"{container.Files}{homePath}", path => image.Account?.Chown(path, recursive: false));
             return folder;
         }
 
         var isNew = !Directory.Exists(folder);
-        MakeWay(folder, facts);
+        EnsureParent(folder, image);
         if (isNew)
         {
-            ImageData.Fill(container.Version, facts.Places?.GetValueOrDefault(target) ?? target, folder);
+            ImageData.Fill(container.Version, image.Places?.GetValueOrDefault(target) ?? target, folder);
         }
 
         if (container.Folders.ContainsKey(target))
@@ -160,38 +160,38 @@ internal sealed class NodeImages(string? enginePath)
             // Other parts may write here as different users, so the owner is set only at creation, as engines do.
             if (isNew)
             {
-                facts.Account?.Own(folder, withContents: true);
+                image.Account?.Chown(folder, recursive: true);
             }
 
             return folder;
         }
 
-        var former = new FormerOwners(folder);
-        if (facts.Account is not { } account)
+        var originalOwners = new OriginalOwners(folder);
+        if (image.Account is not { } account)
         {
-            former.Restore();
+            originalOwners.Restore();
         }
         else if (isNew || UserAccount.OwnerOf(folder) != account.User)
         {
             if (!isNew)
             {
-                former.Note();
+                originalOwners.Save();
             }
 
-            account.Own(folder, withContents: true);
+            account.Chown(folder, recursive: true);
         }
 
         return folder;
     }
 
     /// <summary>Creates the parent folder if no part has created it yet.</summary>
-    private static void MakeWay(string place, ImageFacts facts)
+    private static void EnsureParent(string homePath, ImageInfo image)
     {
-        var above = Path.GetDirectoryName(place)!;
-        if (!Directory.Exists(above))
+        var parent = Path.GetDirectoryName(homePath)!;
+        if (!Directory.Exists(parent))
         {
-            Directory.CreateDirectory(above);
-            facts.Account?.Own(above, withContents: false);
+            Directory.CreateDirectory(parent);
+            image.Account?.Chown(parent, recursive: false);
         }
     }
 
@@ -199,10 +199,10 @@ internal sealed class NodeImages(string? enginePath)
     /// A container can create a link inside a mounted folder. If a later version mounted a path below that link, it could reach
     /// any folder of the host.
     /// </summary>
-    private static void RequireNoLink(string home, string place, string target)
+    private static void RequireNoLink(string home, string homePath, string target)
     {
         var at = home;
-        foreach (var part in place.Split('/', StringSplitOptions.RemoveEmptyEntries))
+        foreach (var part in homePath.Split('/', StringSplitOptions.RemoveEmptyEntries))
         {
             at = $"{at}/{part}";
             if (new DirectoryInfo(at).LinkTarget is { } elsewhere)
@@ -212,39 +212,39 @@ internal sealed class NodeImages(string? enginePath)
         }
     }
 
-    private static JsonElement Loaded(Engine engine, string archive, ImageSpec image)
+    private static JsonElement LoadArchive(Engine engine, string archive, ImageSpec image)
     {
         using var content = File.OpenRead(archive);
-        using var answer = engine.Ask("POST", "/images/load?quiet=1", content, "application/x-tar", LoadPatienceMs);
+        using var answer = engine.Send("POST", "/images/load?quiet=1", content, "application/x-tar", LoadTimeoutMs);
         try
         {
-            answer.Require();
-            var words = answer.Text();
-            EngineProgress.Require(words);
-            return engine.Find($"/images/{image.Id}/json") ?? Named(engine, words)
-                ?? throw new EngineException($"the engine did not load it: {Model.Clip.To(words.Trim(), MostWords)}");
+            answer.EnsureSuccess();
+            var output = answer.Text();
+            EngineProgress.EnsureSuccess(output);
+            return engine.Find($"/images/{image.Id}/json") ?? FindLoadedImage(engine, output)
+                ?? throw new EngineException($"the engine did not load it: {Model.Clip.To(output.Trim(), MaxErrorLength)}");
         }
         catch (EngineException failure) when (failure.Message.Contains(NoSpace, StringComparison.Ordinal))
         {
-            throw Full(engine, failure.Message);
+            throw DiskFullError(engine, failure.Message);
         }
     }
 
     // podman tries several formats and buries the disk error among unrelated ones.
-    private static EngineException Full(Engine engine, string words)
+    private static EngineException DiskFullError(Engine engine, string output)
     {
         var folder = engine.Find("/info") is { } info ? Text(info, "DockerRootDir") : "a folder of its own";
-        return new EngineException($"the disk of the container engine is full ({FaultOf(words)}). It keeps its images in {folder}; free some space there, and the node will retry.");
+        return new EngineException($"the disk of the container engine is full ({ExtractDiskError(output)}). It keeps its images in {folder}; free some space there, and the node will retry.");
     }
 
-    internal static string FaultOf(string words) => words[..(words.IndexOf(NoSpace, StringComparison.Ordinal) + NoSpace.Length)].Split('(', ')', '\n')[^1].Trim(' ', ':');
+    internal static string ExtractDiskError(string output) => output[..(output.IndexOf(NoSpace, StringComparison.Ordinal) + NoSpace.Length)].Split('(', ')', '\n')[^1].Trim(' ', ':');
 
     // An engine with a different image store assigns a different id, and reports it in its output.
-    private static JsonElement? Named(Engine engine, string words)
+    private static JsonElement? FindLoadedImage(Engine engine, string output)
     {
         const string loaded = "Loaded image";
-        var at = words.LastIndexOf(loaded, StringComparison.Ordinal);
-        var name = at < 0 ? "" : words[(words.IndexOf(':', at) + 1)..].Split('"', '\\', '\n')[0].Trim();
+        var at = output.LastIndexOf(loaded, StringComparison.Ordinal);
+        var name = at < 0 ? "" : output[(output.IndexOf(':', at) + 1)..].Split('"', '\\', '\n')[0].Trim();
         return name.Length == 0 ? null : engine.Find($"/images/{name}/json");
     }
 
@@ -252,16 +252,16 @@ internal sealed class NodeImages(string? enginePath)
     /// Checked when an image is loaded, because switching docker's userns-remap on or off causes images to be loaded again.
     /// </summary>
     /// <param name="info">The engine's response to /info.</param>
-    internal static void RequireOwnNumbers(JsonElement? info)
+    internal static void RequireNoUserRemapping(JsonElement? info)
     {
-        if (info is { } given && Texts(given, "SecurityOptions").Any(option => option.Split(',')[0] == "name=userns"))
+        if (info is { } engineInfo && Strings(engineInfo, "SecurityOptions").Any(option => option.Split(',')[0] == "name=userns"))
         {
             throw new EngineException(
                 "docker runs with 'userns-remap', so user ids in containers differ from those on the machine. Containers could not reach their data or the node's network. Remove the setting from /etc/docker/daemon.json and restart docker, or set container_engine to an engine without it, such as podman.");
         }
     }
 
-    private static void RequireProcessor(JsonElement image, ImageSpec spec)
+    private static void RequireArchitecture(JsonElement image, ImageSpec spec)
     {
         var own = RuntimeInformation.OSArchitecture switch
         {
@@ -270,15 +270,15 @@ internal sealed class NodeImages(string? enginePath)
             Architecture.LoongArch64 => "loong64",
             var other => other.ToString().ToLowerInvariant(),
         };
-        if (Text(image, "Architecture") is { Length: > 0 } asked && asked != own)
+        if (Text(image, "Architecture") is { Length: > 0 } architecture && architecture != own)
         {
-            throw new EngineException($"it is for {asked} processors, and this node has {own}. Keep {spec.Name} away from here with a constraint, or build it for {own}.");
+            throw new EngineException($"it is for {architecture} processors, and this node has {own}. Keep {spec.Name} away from here with a constraint, or build it for {own}.");
         }
     }
 
     private static string Text(JsonElement item, string name) => item.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
 
-    private static List<string> Texts(JsonElement item, string name) =>
+    private static List<string> Strings(JsonElement item, string name) =>
         item.TryGetProperty(name, out var list) && list.ValueKind == JsonValueKind.Array ? [.. list.EnumerateArray().Select(text => text.GetString()!)] : [];
 
     private static List<string> Names(JsonElement item, string name) =>

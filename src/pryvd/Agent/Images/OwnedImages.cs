@@ -31,7 +31,7 @@ internal sealed class OwnedImages(AgentPaths paths)
 
     private string Folder => $"{paths.Data}/pulled-images";
 
-    public static PeriodicTask Cleanup(AgentParts parts)
+    public static PeriodicTask Cleanup(AgentContext parts)
     {
         var images = new OwnedImages(parts.Self.Paths);
         return new PeriodicTask("the removal of pulled images", CleanupInterval, cancel => Task.Run(Run, cancel))
@@ -49,7 +49,7 @@ internal sealed class OwnedImages(AgentPaths paths)
             }
             catch (GuardException failure)
             {
-                parts.Session.Parts.Logger.LogDebug("Unneeded images could not be removed: {Reason}", failure.Message);
+                parts.Session.Context.Logger.LogDebug("Unneeded images could not be removed: {Reason}", failure.Message);
             }
         }
     }
@@ -117,9 +117,9 @@ internal sealed class OwnedImages(AgentPaths paths)
 
     /// <summary>The version before the current one counts, because a failed update returns to it.</summary>
     private static bool IsNeeded(ComponentTables running, string id) => running.Components.Values
-        .SelectMany(component => new[] { component.Spec, running.Versions.Before(component)?.Spec })
+        .SelectMany(component => new[] { component.Spec, running.Versions.DefaultRollbackTarget(component)?.Spec })
         .Concat(running.Assignments.All.Select(assignment => assignment.Spec))
-        .SelectMany(spec => spec?.Programs ?? [])
+        .SelectMany(spec => spec?.ProcessSpecs ?? [])
         .Any(program => program.Image is { } image && Digits(image.Id) == id);
 
     /// <returns>False if a container still uses the image.</returns>

@@ -15,12 +15,12 @@ internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
 {
     private const string Prefix = "registry_login.";
     private const string Hub = "docker.io";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns the encoded credentials for the engine, or an empty string if the image's registry has none.</summary>
     /// <exception cref="EngineException">The variable is not a valid login.</exception>
     /// <exception cref="Grpc.Core.RpcException">The secret cannot be decrypted.</exception>
-    public async Task<string> OfAsync(string image, CancellationToken cancel)
+    public async Task<string> GetAuthAsync(string image, CancellationToken cancel)
     {
         var (registry, key) = (HostOf(image), KeyOf(image));
         if (host.Session is not { } session || Find(session.Store.Read().State.Vars, session.NodeName, key) is not { } item)
@@ -29,11 +29,11 @@ internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
         }
 
         var json = item.IsSecret
-            ? (await new SecretOpening(host, leader).OpenAsync([item], new Actor(session.NodeName, -1, 0), DateTime.UtcNow + Patience, cancel))[0]
+            ? (await new SecretDecryptor(host, leader).OpenAsync([item], new Actor(session.NodeName, -1, 0), DateTime.UtcNow + Timeout, cancel))[0]
             : item.Json;
-        var words = JsonElement.Parse(json) is { ValueKind: JsonValueKind.String } text ? text.GetString()!.Split(':', 2) : [];
-        return words.Length == 2
-            ? Packed(new JsonObject { ["username"] = words[0], ["password"] = words[1], ["serveraddress"] = registry })
+        var fields = JsonElement.Parse(json) is { ValueKind: JsonValueKind.String } text ? text.GetString()!.Split(':', 2) : [];
+        return fields.Length == 2
+            ? Encode(new JsonObject { ["username"] = fields[0], ["password"] = fields[1], ["serveraddress"] = registry })
             : throw new EngineException($"The variable {key} is not a valid login; it must be USER:PASSWORD.");
     }
 
@@ -43,7 +43,7 @@ internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
     private static string HostOf(string image) =>
         image.Split('/') is [var first, _, ..] && (first == "localhost" || first.AsSpan().IndexOfAny('.', ':') >= 0) ? first : Hub;
 
-    private static ExtraVar? Find(VarTable vars, string node, string key) => vars.Find(new VarName(VarScope.OfNode(node), key)) ?? vars.Find(new VarName(VarScope.Cluster, key));
+    private static ExtraVar? Find(VarTable vars, string node, string key) => vars.Find(new VarName(VarScope.ForNode(node), key)) ?? vars.Find(new VarName(VarScope.Cluster, key));
 
-    private static string Packed(JsonObject login) => Convert.ToBase64String(Encoding.UTF8.GetBytes(login.ToJsonString())).Replace('+', '-').Replace('/', '_');
+    private static string Encode(JsonObject login) => Convert.ToBase64String(Encoding.UTF8.GetBytes(login.ToJsonString())).Replace('+', '-').Replace('/', '_');
 }

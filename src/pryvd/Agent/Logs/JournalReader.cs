@@ -17,9 +17,9 @@ namespace Pryvd.Agent.Logs;
 internal sealed class JournalReader(string unit)
 {
     private const int BufferBytes = 64 << 10;
-    private const int MostEntryBytes = 1 << 20;
+    private const int MaxEntryBytes = 1 << 20;
     private const int MicrosecondsPerMs = 1_000;
-    private const int MostCursor = 1_024;
+    private const int MaxCursorLength = 1_024;
 
     /// <summary>
     /// systemd assigns a new id to each start of a unit. journald looks it up when it processes a line, so it is missing if the
@@ -47,7 +47,7 @@ internal sealed class JournalReader(string unit)
         using var journalctl = Start(Arguments($"{UnitField}={unit}", tail, follow, after));
         try
         {
-            var words = journalctl.StandardError.ReadToEndAsync(ct);
+            var stderr = journalctl.StandardError.ReadToEndAsync(ct);
             await foreach (var lines in LinesAsync(journalctl.StandardOutput.BaseStream, ct))
             {
                 yield return lines;
@@ -56,7 +56,7 @@ internal sealed class JournalReader(string unit)
             await journalctl.WaitForExitAsync(ct);
             if (journalctl.ExitCode != 0)
             {
-                throw new DriverException($"The journal of {unit} cannot be read: {(await words).Trim()}");
+                throw new DriverException($"The journal of {unit} cannot be read: {(await stderr).Trim()}");
             }
         }
         finally
@@ -66,7 +66,7 @@ internal sealed class JournalReader(string unit)
     }
 
     /// <summary>Checks only the syntax of a cursor. Only systemd knows whether it exists.</summary>
-    public static bool IsCursor(string text) => text.Length is > 0 and <= MostCursor && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '=' or ';' or '-' or '_');
+    public static bool IsCursor(string text) => text.Length is > 0 and <= MaxCursorLength && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '=' or ';' or '-' or '_');
 
     /// <summary>Parses one entry of journalctl's JSON output, in which text that is not UTF-8 is an array of bytes.</summary>
     internal static (LogLine Line, string Cursor, JournalRun Run, string Unit) LineOf(ReadOnlySpan<byte> entry)
@@ -92,12 +92,12 @@ internal sealed class JournalReader(string unit)
     /// Builds the arguments of journalctl. See <see cref="ReadAsync"/> for the tail, follow and after parameters.
     /// </summary>
     /// <param name="match">Selects the entries, as <c>FIELD=VALUE</c>.</param>
-    /// <param name="isWhole">If false, entries over 4 KiB have no text.</param>
-    internal static IReadOnlyList<string> Arguments(string match, int tail, bool follow, string after, bool isWhole = true)
+    /// <param name="includeLongEntries">If false, entries over 4 KiB have no text.</param>
+    internal static IReadOnlyList<string> Arguments(string match, int tail, bool follow, string after, bool includeLongEntries = true)
     {
         // The match selects what the unit's own processes wrote; -u would add systemd's messages about it.
         List<string> arguments = ["--quiet", "--no-pager", "--output=json", $"--output-fields=MESSAGE,{RunField},{StreamField},{UnitField}", match];
-        if (isWhole)
+        if (includeLongEntries)
         {
             arguments.Add("--all");
         }
@@ -143,20 +143,20 @@ internal sealed class JournalReader(string unit)
     private static async IAsyncEnumerable<LogLines> LinesAsync(Stream entries, [EnumeratorCancellation] CancellationToken ct)
     {
         var buffer = new byte[BufferBytes];
-        var cutter = new LineCutter(MostEntryBytes);
+        var cutter = new LineSplitter(MaxEntryBytes);
         JournalRun? run = null;
         while (await entries.ReadAsync(buffer, ct) is var length and > 0)
         {
             var lines = new LogLines();
             cutter.Take(buffer.AsSpan(0, length), entry =>
             {
-                (var line, lines.Position, var its, _) = LineOf(entry);
-                if (run?.IsBefore(its) == true)
+                (var line, lines.Position, var lineRun, _) = LineOf(entry);
+                if (run?.DiffersFrom(lineRun) == true)
                 {
                     lines.Lines.Add(new LogLine { TimeMs = line.TimeMs, Stream = InstanceLog.OwnStream, Text = ByteString.CopyFromUtf8(InstanceLog.StartsAgain) });
                 }
 
-                run = its;
+                run = lineRun;
                 lines.Lines.Add(line);
             });
             if (lines.Lines.Count > 0)
@@ -176,7 +176,7 @@ internal readonly record struct JournalRun(string Invocation, string Stream)
     /// Whether the next line belongs to a different run. If an invocation id is missing, the stream ids are compared, because an
     /// instance is a single program.
     /// </summary>
-    public bool IsBefore(JournalRun next) => Invocation.Length > 0 && next.Invocation.Length > 0
+    public bool DiffersFrom(JournalRun next) => Invocation.Length > 0 && next.Invocation.Length > 0
         ? Invocation != next.Invocation
         : Stream.Length > 0 && next.Stream.Length > 0 && Stream != next.Stream;
 }

@@ -36,7 +36,7 @@ internal sealed class LogFiles(string folder)
     /// <summary>
     /// Returns the number of an open file. For the current file, returns the number that it will get when rotated.
     /// </summary>
-    public long PlaceOf(FileStream file)
+    public long FinalNumberOf(FileStream file)
     {
         // Order matters: if the file is still the current one after the older files were listed, it is not among them.
         var last = LogFolder.Older(folder) is { Count: > 0 } older ? older[^1].Number : 0;
@@ -55,11 +55,11 @@ internal sealed class LogFiles(string folder)
     public bool Has(OutputPosition position)
     {
         using var file = OpenAfter(position.File - 1);
-        return file is not null && PlaceOf(file) == position.File && file.Length >= position.Offset && OutputPosition.HeadOf(file) == position.Head;
+        return file is not null && FinalNumberOf(file) == position.File && file.Length >= position.Offset && OutputPosition.HeadOf(file) == position.Head;
     }
 
     /// <summary>Whether the file was rotated or deleted, so that nothing more is written to it.</summary>
-    public static bool IsOver(FileStream file) =>
+    public static bool IsRotated(FileStream file) =>
         NumberOf(file) > 0 || File.ResolveLinkTarget($"/proc/self/fd/{file.SafeFileHandle.DangerousGetHandle()}", returnFinalTarget: false)?.Name != LogFolder.CurrentName;
 
     /// <summary>
@@ -114,20 +114,20 @@ internal sealed class LogFiles(string folder)
         var buffer = new byte[64 << 10];
         for (var end = file.Length; end > 0;)
         {
-            var begin = Math.Max(0, end - buffer.Length);
-            file.Position = begin;
-            var piece = buffer.AsSpan(0, (int)(end - begin));
-            file.ReadExactly(piece);
-            for (var i = piece.Length - 1; i >= 0; i--)
+            var start = Math.Max(0, end - buffer.Length);
+            file.Position = start;
+            var chunk = buffer.AsSpan(0, (int)(end - start));
+            file.ReadExactly(chunk);
+            for (var i = chunk.Length - 1; i >= 0; i--)
             {
                 // The final newline ends the last line; every earlier newline starts the next line.
-                if (piece[i] == '\n' && wanted-- == 0)
+                if (chunk[i] == '\n' && wanted-- == 0)
                 {
-                    return begin + i + 1;
+                    return start + i + 1;
                 }
             }
 
-            end = begin;
+            end = start;
         }
 
         return null;

@@ -11,10 +11,10 @@ namespace Pryvd.Agent.Logs;
 /// <summary>Reads the output of an instance of this node in batches of bounded size, and follows it over rotations.</summary>
 internal sealed class LogReader(string folder, TimeProvider clock)
 {
-    private static readonly TimeSpan FollowPace = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>A reader that follows the tail wants current output, so a larger backlog is skipped.</summary>
-    private const long MostBehind = 32 << 20;
+    private const long MaxBacklogBytes = 32 << 20;
 
     public bool Exists => Directory.Exists(folder);
 
@@ -29,14 +29,14 @@ internal sealed class LogReader(string folder, TimeProvider clock)
         using var cursor = new OutputCursor(folder, after);
         if (cursor.IsLost)
         {
-            yield return OwnWord("lines may be missing here: their file was deleted by log rotation; the retained lines follow");
+            yield return Notice("lines may be missing here: their file was deleted by log rotation; the retained lines follow");
         }
         else if (after is null && tail > 0)
         {
             cursor.GoToLast(tail);
         }
 
-        var buffer = new byte[OutputCursor.LeastBuffer];
+        var buffer = new byte[OutputCursor.MinBufferBytes];
         while (true)
         {
             ct.ThrowIfCancellationRequested();
@@ -47,15 +47,15 @@ internal sealed class LogReader(string folder, TimeProvider clock)
             {
                 lines.Position = position.ToString();
                 yield return lines;
-                if (follow && tail > 0 && cursor.BytesLeft is > MostBehind and var behind)
+                if (follow && tail > 0 && cursor.RemainingBytes is > MaxBacklogBytes and var behind)
                 {
                     cursor.GoToLast(tail);
-                    yield return OwnWord($"{Quantities.Show(behind)} were skipped here because they were written faster than they were read; --since or --tail 0 shows all retained lines");
+                    yield return Notice($"{Quantities.FormatApproximateSize(behind)} were skipped here because they were written faster than they were read; --since or --tail 0 shows all retained lines");
                 }
             }
             else if (follow)
             {
-                await Task.Delay(FollowPace, clock, ct);
+                await Task.Delay(FollowInterval, clock, ct);
             }
             else
             {
@@ -65,7 +65,7 @@ internal sealed class LogReader(string folder, TimeProvider clock)
     }
 
     /// <summary>Creates a line with a message from pryvd itself.</summary>
-    public static LogLines OwnWord(string text) => new() { Lines = { new LogLine { Stream = InstanceLog.OwnStream, Text = ByteString.CopyFromUtf8(text) } } };
+    public static LogLines Notice(string text) => new() { Lines = { new LogLine { Stream = InstanceLog.OwnStream, Text = ByteString.CopyFromUtf8(text) } } };
 
     /// <summary>Parses a line. A line that is not in the guard's format is returned unchanged, without time and stream.</summary>
     internal static LogLine LineOf(ReadOnlySpan<byte> text)

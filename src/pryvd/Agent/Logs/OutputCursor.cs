@@ -9,7 +9,7 @@ namespace Pryvd.Agent.Logs;
 internal sealed class OutputCursor : IDisposable
 {
     /// <summary>Large enough for the longest line that the guard writes, including its prefix.</summary>
-    public const int LeastBuffer = LineCutter.MostBytes + 256;
+    public const int MinBufferBytes = LineSplitter.MaxLineBytes + 256;
 
     private readonly LogFiles _files;
     private FileStream? _file;
@@ -27,7 +27,7 @@ internal sealed class OutputCursor : IDisposable
     /// <summary>Whether the lines after the position were deleted. Reading then starts at the oldest retained line.</summary>
     public bool IsLost { get; }
 
-    public long BytesLeft => _file is null ? 0 : _files.BytesAfter(_file, _offset);
+    public long RemainingBytes => _file is null ? 0 : _files.BytesAfter(_file, _offset);
 
     public void GoToLast(int lines)
     {
@@ -36,27 +36,27 @@ internal sealed class OutputCursor : IDisposable
     }
 
     /// <summary>Reads as many lines as fit into the buffer.</summary>
-    /// <param name="buffer">At least <see cref="LeastBuffer"/> bytes.</param>
+    /// <param name="buffer">At least <see cref="MinBufferBytes"/> bytes.</param>
     /// <param name="line">Receives each line and the file offset of its end.</param>
     /// <returns>The number of bytes read and the position after them, or null if no lines are available.</returns>
     public (int Bytes, OutputPosition After)? Next(byte[] buffer, Action<ReadOnlySpan<byte>, long> line)
     {
         while ((_file ??= _files.OpenAfter(_number)) is { } file)
         {
-            var isOver = LogFiles.IsOver(file);
+            var isRotated = LogFiles.IsRotated(file);
             var length = RandomAccess.Read(file.SafeFileHandle, buffer, _offset);
-            var whole = buffer.AsSpan(0, length).LastIndexOf((byte)'\n') + 1;
+            var completeBytes = buffer.AsSpan(0, length).LastIndexOf((byte)'\n') + 1;
 
             // The guard never writes a line this long, so the file was modified. The buffer is treated as one line.
-            whole = whole == 0 && length == buffer.Length ? length : whole;
-            if (whole > 0)
+            completeBytes = completeBytes == 0 && length == buffer.Length ? length : completeBytes;
+            if (completeBytes > 0)
             {
-                Cut(buffer.AsSpan(0, whole), line);
-                _offset += whole;
-                return (whole, new OutputPosition(_files.PlaceOf(file), _offset, OutputPosition.HeadOf(file)));
+                SplitLines(buffer.AsSpan(0, completeBytes), line);
+                _offset += completeBytes;
+                return (completeBytes, new OutputPosition(_files.FinalNumberOf(file), _offset, OutputPosition.HeadOf(file)));
             }
 
-            if (!isOver)
+            if (!isRotated)
             {
                 return null;
             }
@@ -74,13 +74,13 @@ internal sealed class OutputCursor : IDisposable
         _file = null;
     }
 
-    private void Cut(ReadOnlySpan<byte> lines, Action<ReadOnlySpan<byte>, long> line)
+    private void SplitLines(ReadOnlySpan<byte> lines, Action<ReadOnlySpan<byte>, long> line)
     {
-        for (var begin = 0; begin < lines.Length;)
+        for (var start = 0; start < lines.Length;)
         {
-            var end = lines[begin..].IndexOf((byte)'\n') is >= 0 and var length ? begin + length : lines.Length;
-            line(lines[begin..end], _offset + end);
-            begin = end + 1;
+            var end = lines[start..].IndexOf((byte)'\n') is >= 0 and var length ? start + length : lines.Length;
+            line(lines[start..end], _offset + end);
+            start = end + 1;
         }
     }
 }

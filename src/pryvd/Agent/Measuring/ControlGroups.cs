@@ -20,9 +20,9 @@ internal sealed class ControlGroups(ProcFile files, string root = "/sys/fs/cgrou
         }
 
         // Inactive page cache is not counted, because the kernel can reclaim it.
-        var spare = ProcFile.After(files.Read($"{root}{path}/memory.stat"), "inactive_file"u8);
+        var reclaimable = ProcFile.After(files.Read($"{root}{path}/memory.stat"), "inactive_file"u8);
         var memory = files.Read($"{root}{path}/memory.current") is { Length: > 0 } current ? ProcFile.Number(current, 0) : double.NaN;
-        return new Usage(cpu / Micro, memory - spare, Transferred(files.Read($"{root}{path}/io.stat")));
+        return new Usage(cpu / Micro, memory - reclaimable, Transferred(files.Read($"{root}{path}/io.stat")));
     }
 
     /// <summary>Returns the cgroup v2 path, from the line that starts with 0.</summary>

@@ -10,17 +10,17 @@ internal sealed class MachineMeter(ProcFile files, string dataDir)
     /// Columns of /proc/stat: user, nice, system, irq, softirq and steal. Idle time is excluded, and so is guest time, which is
     /// already part of user time.
     /// </summary>
-    private static readonly int[] _busy = [1, 2, 3, 6, 7, 8];
+    private static readonly int[] _busyColumns = [1, 2, 3, 6, 7, 8];
 
     /// <summary>Returns the samples and the machine's capacity.</summary>
     /// <param name="subject">The node's subject name.</param>
-    public (IEnumerable<Measured> Measured, (double Cpu, double Memory, double Disk) Most) Read(string subject, Rates rates)
+    public (IEnumerable<MetricSample> Measured, (double Cpu, double Memory, double Disk) Most) Read(string subject, Rates rates)
     {
         var processors = files.Read("/proc/stat");
         var ticks = 0.0;
-        foreach (var place in _busy)
+        foreach (var index in _busyColumns)
         {
-            ticks += ProcFile.Number(processors, place);
+            ticks += ProcFile.Number(processors, index);
         }
 
         var memory = files.Read("/proc/meminfo");
@@ -28,10 +28,10 @@ internal sealed class MachineMeter(ProcFile files, string dataDir)
         var disk = new DriveInfo(dataDir);
         return (
         [
-            new(subject, Measure.Cpu, rates.Of(subject, Measure.Cpu, ticks / TicksPerSecond)),
-            new(subject, Measure.Memory, all - available),
-            new(subject, Measure.Disk, disk.TotalSize - disk.TotalFreeSpace),
-            new(subject, Measure.Network, rates.Of(subject, Measure.Network, NetworkMeter.Bytes(files.Read("/proc/net/dev"), NetworkMeter.IsOfMachine))),
+            new(subject, MetricKind.Cpu, rates.PerSecond(subject, MetricKind.Cpu, ticks / TicksPerSecond)),
+            new(subject, MetricKind.Memory, all - available),
+            new(subject, MetricKind.Disk, disk.TotalSize - disk.TotalFreeSpace),
+            new(subject, MetricKind.Network, rates.PerSecond(subject, MetricKind.Network, NetworkMeter.Bytes(files.Read("/proc/net/dev"), NetworkMeter.IsPhysicalDevice))),
         ], (Environment.ProcessorCount, all, disk.TotalSize));
     }
 }

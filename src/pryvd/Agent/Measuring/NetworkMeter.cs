@@ -6,19 +6,19 @@ namespace Pryvd.Agent.Measuring;
 /// <summary>Reads network traffic counters from /proc/net/dev.</summary>
 internal sealed class NetworkMeter(ProcFile files)
 {
-    private const string OfNode = "/proc/net/dev";
-    private const int FirstSent = 8;
+    private const string HostDevicesFile = "/proc/net/dev";
+    private const int SentBytesColumn = 8;
 
     /// <summary>
     /// Network namespaces already counted in this round. Several processes may share one, and the node's own is not attributed to
     /// any instance.
     /// </summary>
-    private readonly HashSet<ulong> _seen = [];
+    private readonly HashSet<ulong> _counted = [];
 
-    public void Begin()
+    public void StartRound()
     {
-        _seen.Clear();
-        _seen.Add(FileFacts.OfPath(OfNode)?.Inode ?? 0);
+        _counted.Clear();
+        _counted.Add(FileStat.FromPath(HostDevicesFile)?.Inode ?? 0);
     }
 
     /// <returns>Bytes received and sent. NaN if the process uses the node's network or one that was already counted.</returns>
@@ -27,14 +27,14 @@ internal sealed class NetworkMeter(ProcFile files)
         // The file's inode identifies the network namespace. Querying the namespace itself requires a capability that the daemon
         // lacks.
         var path = string.Create(CultureInfo.InvariantCulture, $"/proc/{pid}/net/dev");
-        return FileFacts.OfPath(path) is { } facts && _seen.Add(facts.Inode) ? Bytes(files.Read(path), name => name != "lo") : double.NaN;
+        return FileStat.FromPath(path) is { } stat && _counted.Add(stat.Inode) ? Bytes(files.Read(path), name => name != "lo") : double.NaN;
     }
 
     /// <summary>
     /// Bridges and tunnels are excluded, because their traffic also passes a physical device. If there is none, as in a
     /// container, all devices except loopback count.
     /// </summary>
-    public static bool IsOfMachine(string name) => name != "lo" && (Directory.Exists($"/sys/class/net/{name}/device") || !_hasDevices.Value);
+    public static bool IsPhysicalDevice(string name) => name != "lo" && (Directory.Exists($"/sys/class/net/{name}/device") || !_hasDevices.Value);
 
     private static readonly Lazy<bool> _hasDevices = new(() => Directory.Exists("/sys/class/net") && Directory.EnumerateDirectories("/sys/class/net").Any(device => Directory.Exists($"{device}/device")));
 
@@ -47,7 +47,7 @@ internal sealed class NetworkMeter(ProcFile files)
             var end = line.IndexOf((byte)':');
             if (end > 0 && counts(ProcFile.Text(line[..end]).Trim()))
             {
-                sum += ProcFile.Number(line[(end + 1)..], 0) + ProcFile.Number(line[(end + 1)..], FirstSent);
+                sum += ProcFile.Number(line[(end + 1)..], 0) + ProcFile.Number(line[(end + 1)..], SentBytesColumn);
             }
         }
 

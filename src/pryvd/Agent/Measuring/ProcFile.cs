@@ -24,13 +24,13 @@ internal sealed class ProcFile
     }
 
     /// <summary>Parses the whitespace-separated field at a zero-based index. Returns 0 if there is none.</summary>
-    public static long Number(ReadOnlySpan<byte> text, int place)
+    public static long Number(ReadOnlySpan<byte> text, int index)
     {
-        foreach (var word in text.SplitAny(" \t\n"u8))
+        foreach (var token in text.SplitAny(" \t\n"u8))
         {
-            if (text[word].Length > 0 && place-- == 0)
+            if (text[token].Length > 0 && index-- == 0)
             {
-                return Utf8Parser.TryParse(text[word], out long number, out _) ? number : 0;
+                return Utf8Parser.TryParse(text[token], out long number, out _) ? number : 0;
             }
         }
 

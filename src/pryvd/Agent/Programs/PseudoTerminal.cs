@@ -10,16 +10,16 @@ namespace Pryvd.Agent.Programs;
 internal sealed class PseudoTerminal : IDisposable
 {
     private const string Library = "libc";
-    private const int NoControl = 0x100;
-    private const nuint SetSize = 0x5414;
-    private const int PieceBytes = 32 << 10;
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+    private const int NoControllingTerminal = 0x100;
+    private const nuint SetWindowSize = 0x5414;
+    private const int ChunkBytes = 32 << 10;
+    private static readonly TimeSpan WriteRetryDelay = TimeSpan.FromMilliseconds(10);
 
     private readonly Lock _gate = new();
     private readonly WakeUp _end = new();
     private readonly int _master;
     private bool _isClosed;
-    private bool _isRead;
+    private bool _isReading;
 
     private PseudoTerminal(int master, string path) => (_master, Path) = (master, path);
 
@@ -30,7 +30,7 @@ internal sealed class PseudoTerminal : IDisposable
     public static PseudoTerminal Open()
     {
         var name = new byte[64];
-        var master = NewTerminal(Sys.ReadWrite | NoControl | Sys.CloseOnExec | Sys.NonBlocking);
+        var master = NewTerminal(Sys.ReadWrite | NoControllingTerminal | Sys.CloseOnExec | Sys.NonBlocking);
         if (master >= 0 && Grant(master) == 0 && Unlock(master) == 0 && NameOf(master, name, (nuint)name.Length) == 0)
         {
             return new PseudoTerminal(master, System.Text.Encoding.ASCII.GetString(name, 0, Array.IndexOf(name, (byte)0)));
@@ -46,20 +46,20 @@ internal sealed class PseudoTerminal : IDisposable
         ushort[] size = [(ushort)Math.Clamp(rows, 1, ushort.MaxValue), (ushort)Math.Clamp(columns, 1, ushort.MaxValue), 0, 0];
         lock (_gate)
         {
-            _ = _isClosed ? 0 : Control(_master, SetSize, size);
+            _ = _isClosed ? 0 : Control(_master, SetWindowSize, size);
         }
     }
 
     /// <summary>Writes input as if it were typed. Input to a closed terminal is discarded.</summary>
-    public async Task WriteAsync(ReadOnlyMemory<byte> typed, CancellationToken cancel)
+    public async Task WriteAsync(ReadOnlyMemory<byte> input, CancellationToken cancel)
     {
-        for (var rest = typed.ToArray(); rest.Length > 0;)
+        for (var rest = input.ToArray(); rest.Length > 0;)
         {
-            var written = Do(() => Sys.Write(_master, rest, rest.Length));
+            var written = TryIo(() => Sys.Write(_master, rest, rest.Length));
             if (written < 0)
             {
                 // The program is not reading, and the input buffer is full.
-                await Task.Delay(Pause, cancel);
+                await Task.Delay(WriteRetryDelay, cancel);
             }
             else if (written == 0)
             {
@@ -71,10 +71,10 @@ internal sealed class PseudoTerminal : IDisposable
     }
 
     /// <summary>Reads output on a dedicated thread until the terminal is closed or no process has it open.</summary>
-    public Task ReadAsync(Action<ReadOnlyMemory<byte>> show)
+    public Task ReadAsync(Action<ReadOnlyMemory<byte>> onOutput)
     {
-        _isRead = true;
-        return Task.Factory.StartNew(() => Read(show), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        _isReading = true;
+        return Task.Factory.StartNew(() => Read(onOutput), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
     public void Dispose()
@@ -88,25 +88,25 @@ internal sealed class PseudoTerminal : IDisposable
 
             _isClosed = true;
             _ = Sys.Close(_master);
-            _end.Ring();
-            if (!_isRead)
+            _end.Signal();
+            if (!_isReading)
             {
                 _end.Dispose();
             }
         }
     }
 
-    private void Read(Action<ReadOnlyMemory<byte>> show)
+    private void Read(Action<ReadOnlyMemory<byte>> onOutput)
     {
         try
         {
-            ReadToEnd(show);
+            ReadToEnd(onOutput);
         }
         finally
         {
             lock (_gate)
             {
-                _isRead = false;
+                _isReading = false;
                 if (_isClosed)
                 {
                     _end.Dispose();
@@ -115,14 +115,14 @@ internal sealed class PseudoTerminal : IDisposable
         }
     }
 
-    private void ReadToEnd(Action<ReadOnlyMemory<byte>> show)
+    private void ReadToEnd(Action<ReadOnlyMemory<byte>> onOutput)
     {
-        var piece = new byte[PieceBytes];
-        Sys.PollItem[] items = [new() { Descriptor = _master, Wanted = Sys.Readable }, new() { Descriptor = _end.Descriptor, Wanted = Sys.Readable }];
+        var chunk = new byte[ChunkBytes];
+        Sys.PollItem[] items = [new() { Descriptor = _master, Events = Sys.Readable }, new() { Descriptor = _end.Descriptor, Events = Sys.Readable }];
         while (true)
         {
-            _ = Sys.PollThrough(items, int.MaxValue);
-            var read = Do(() => Sys.Read(_master, piece, piece.Length));
+            _ = Sys.PollUninterrupted(items, int.MaxValue);
+            var read = TryIo(() => Sys.Read(_master, chunk, chunk.Length));
             if (read == 0)
             {
                 return;
@@ -130,13 +130,13 @@ internal sealed class PseudoTerminal : IDisposable
 
             if (read > 0)
             {
-                show(piece.AsMemory(0, (int)read));
+                onOutput(chunk.AsMemory(0, (int)read));
             }
         }
     }
 
     /// <summary>Returns the byte count, 0 if the terminal is closed on either side, or -1 if the call must be retried.</summary>
-    private nint Do(Func<nint> call)
+    private nint TryIo(Func<nint> call)
     {
         lock (_gate)
         {

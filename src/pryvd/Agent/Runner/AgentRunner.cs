@@ -14,64 +14,64 @@ using Pryvd.Rpc;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>The I/O shell around the agent core: a single loop feeds events to the core and dispatches its effects.</summary>
-internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task> operations, NodeMeter meter, TagPlugins plugins)
+internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, Task> operations, NodeMeter meter, TagPlugins plugins)
 {
     private const int InboxSize = 4_096;
 
     /// <summary>Maximum number of events per step of the core.</summary>
-    private const int MostAtOnce = 256;
+    private const int MaxBatchSize = 256;
 
     /// <summary>Timeout for a query to the loop, which is never busy for long.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan DriverPause = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan MeasurePace = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan PluginPace = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan DriverRetryDelay = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MeasureInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PluginInterval = TimeSpan.FromSeconds(60);
 
     /// <summary>Extra time after the longest grace period, for killing remaining processes and sending the last report.</summary>
-    private static readonly TimeSpan EndMargin = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ShutdownMargin = TimeSpan.FromSeconds(5);
 
     /// <summary>Interval at which the core receives states that do not change its assignments.</summary>
-    private static readonly TimeSpan AppliedPace = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan StateRefreshInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly Channel<AgentEvent> _inbox = Channel.CreateBounded<AgentEvent>(new BoundedChannelOptions(InboxSize) { SingleReader = true });
     private readonly CancellationTokenSource _stop = new();
-    private AgentSelf _reportedSelf = parts.Self;
+    private AgentSelf _reportedSelf = context.Self;
     private readonly TaskCompletionSource _stopAnswered = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource<TimeSpan> _endBegun = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ConcurrentQueue<Action<AgentCore>> _questions = new();
-    private readonly Removal _removal = new(parts.Session);
-    private EffectRunner? _hands;
+    private readonly TaskCompletionSource<TimeSpan> _shutdownStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _shutdownComplete = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ConcurrentQueue<Action<AgentCore>> _queries = new();
+    private readonly RemovalDetector _removal = new(context.Session);
+    private EffectRunner? _effectRunner;
     private long _lastReport;
-    private volatile PluginWords _tags = PluginWords.None;
+    private volatile PluginResults _tags = PluginResults.None;
 
-    public AgentParts Parts => parts;
+    public AgentContext Context => context;
 
     /// <summary>Runs until the session ends. Instances keep running afterwards.</summary>
     public async Task RunAsync()
     {
-        _ = parts.Session.Ended.ContinueWith(_ => _stop.Cancel(), TaskScheduler.Default);
-        await using var hands = new EffectRunner(parts, AnswerAsync, _stop.Token);
-        _hands = hands;
-        parts.Work.Turned += () => _inbox.Writer.TryWrite(new AgentEvent.WorkTurned());
-        parts.HoldBack = instance => _inbox.Writer.TryWrite(new AgentEvent.FormerUsersFound(instance));
-        Task Keep(string work, Func<Task> run) => parts.Session.Faults.KeepAsync(work, run, parts.Session.Ended, _stop.Token);
-        Task Repeat(PeriodicTask task) => parts.Session.Faults.KeepAsync(task, parts.Session.Ended, _stop.Token);
+        _ = context.Session.Ended.ContinueWith(_ => _stop.Cancel(), TaskScheduler.Default);
+        await using var effectRunner = new EffectRunner(context, PostAsync, _stop.Token);
+        _effectRunner = effectRunner;
+        context.Work.Changed += () => _inbox.Writer.TryWrite(new AgentEvent.WorkChanged());
+        context.SuspendForRemovedUsers = instance => _inbox.Writer.TryWrite(new AgentEvent.RemovedUsersFound(instance));
+        Task RunWithRestart(string work, Func<Task> run) => context.Session.Faults.RunWithRestartAsync(work, run, context.Session.Ended, _stop.Token);
+        Task Repeat(PeriodicTask task) => context.Session.Faults.RunWithRestartAsync(task, context.Session.Ended, _stop.Token);
         var first = await Task.WhenAny(
-            LoopAsync(hands),
+            LoopAsync(effectRunner),
             FollowStateAsync(),
             _removal.RunAsync(_stop.Token),
             FollowDriverAsync(),
-            Repeat(new PeriodicTask("the measurement of this node", MeasurePace, _ => MeasureAsync())),
-            Repeat(new PeriodicTask("the tag plugins", PluginPace, AskPluginsAsync)),
-            Keep("rendering the files of instances", hands.ConfigureAsync),
-            Keep("deleting unused versions", hands.TidyVersionsAsync),
-            Keep("reading the positions of copies", () => new PositionReading(parts, AnswerAsync).RunAsync(_stop.Token)),
-            Keep("prefetching artifacts", () => parts.Mirror(_stop.Token)),
+            Repeat(new PeriodicTask("the measurement of this node", MeasureInterval, _ => MeasureAsync())),
+            Repeat(new PeriodicTask("the tag plugins", PluginInterval, RunPluginsAsync)),
+            RunWithRestart("rendering the files of instances", effectRunner.ConfigureAsync),
+            RunWithRestart("deleting unused versions", effectRunner.PruneVersionsAsync),
+            RunWithRestart("reading the positions of copies", () => new PositionPoller(context, PostAsync).RunAsync(_stop.Token)),
+            RunWithRestart("prefetching artifacts", () => context.Mirror(_stop.Token)),
             operations(_stop.Token),
-            hands.Fault.Task);
-        var ended = _stop.IsCancellationRequested || parts.Session.Ended.IsCompleted;
+            effectRunner.Fault.Task);
+        var ended = _stop.IsCancellationRequested || context.Session.Ended.IsCompleted;
         await _stop.CancelAsync();
         if (!ended)
         {
@@ -82,13 +82,13 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
     /// <summary>
     /// Asks the leader for leases that outlast a stop of the daemon. Returns when they are set, or after the timeout.
     /// </summary>
-    public async Task PrepareStopAsync(TimeSpan patience)
+    public async Task PrepareStopAsync(TimeSpan timeout)
     {
         await _inbox.Writer.WriteAsync(new AgentEvent.StopPlanned());
-        await Task.WhenAny(_stopAnswered.Task, parts.Session.Ended, Task.Delay(patience));
-        if (_hands is { } hands)
+        await Task.WhenAny(_stopAnswered.Task, context.Session.Ended, Task.Delay(timeout));
+        if (_effectRunner is { } effectRunner)
         {
-            await Task.WhenAny(hands.WhenDoneAsync(), Task.Delay(patience));
+            await Task.WhenAny(effectRunner.WhenDoneAsync(), Task.Delay(timeout));
         }
     }
 
@@ -96,16 +96,16 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
     /// Stops all instances for a machine shutdown, as their files specify. Returns when they have stopped and the cluster knows
     /// it, or after a timeout.
     /// </summary>
-    /// <param name="takes">Receives the time that the shutdown may take.</param>
-    public async Task EndMachineAsync(Action<TimeSpan> takes)
+    /// <param name="extendTimeout">Receives the time that the shutdown may take.</param>
+    public async Task ShutDownMachineAsync(Action<TimeSpan> extendTimeout)
     {
-        await _inbox.Writer.WriteAsync(new AgentEvent.MachineEnds());
-        await Task.WhenAny(_endBegun.Task, parts.Session.Ended);
-        if (_endBegun.Task.IsCompletedSuccessfully)
+        await _inbox.Writer.WriteAsync(new AgentEvent.MachineShutdown());
+        await Task.WhenAny(_shutdownStarted.Task, context.Session.Ended);
+        if (_shutdownStarted.Task.IsCompletedSuccessfully)
         {
-            var longest = await _endBegun.Task + EndMargin;
-            takes(longest);
-            await Task.WhenAny(_ended.Task, parts.Session.Ended, Task.Delay(longest));
+            var maxDuration = await _shutdownStarted.Task + ShutdownMargin;
+            extendTimeout(maxDuration);
+            await Task.WhenAny(_shutdownComplete.Task, context.Session.Ended, Task.Delay(maxDuration));
         }
     }
 
@@ -114,7 +114,7 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
     /// </summary>
     public async Task<DecideDataReply> DecideDataAsync(DecideDataRequest request, CancellationToken cancel)
     {
-        var (instance, reply) = await DataDeciding.RunAsync(parts, request, cancel);
+        var (instance, reply) = await DataDecisionHandler.RunAsync(context, request, cancel);
 
         // If the inbox is full, the core checks the folder again later anyway.
         _inbox.Writer.TryWrite(new AgentEvent.FolderChanged(instance));
@@ -122,66 +122,66 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
     }
 
     /// <summary>Returns the status of the parts of a component's instances on this node.</summary>
-    public async Task<ReadPartsReply> ReadPartsAsync(string component, CancellationToken cancel) => PartStates.Of(parts, await FactsAsync(component, cancel));
+    public async Task<ReadPartsReply> ReadPartsAsync(string component, CancellationToken cancel) => PartStates.ToProto(context, await QueryPartsAsync(component, cancel));
 
     /// <exception cref="Grpc.Core.RpcException">The part is not on this node, or its instance is stopped.</exception>
     public async Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel)
     {
         _ = InstanceId.TryParseWithPart(request.Part, out var part);
-        var facts = (await FactsAsync(part.Component, cancel)).FirstOrDefault(facts => facts.Instance == part)
-            ?? throw Errors.Conflict($"{request.Part} is not on node {parts.Self.Name} any more; try again.");
-        if (facts is not { Order.Wanted: true })
+        var runtime = (await QueryPartsAsync(part.Component, cancel)).FirstOrDefault(runtime => runtime.Instance == part)
+            ?? throw Errors.Conflict($"{request.Part} is not on node {context.Self.Name} any more; try again.");
+        if (runtime is not { Assignment.Wanted: true })
         {
-            throw Errors.Conflict($"{part.Whole} is stopped, so its parts cannot be restarted; 'pryvd component start {part.Component}' starts it.");
+            throw Errors.Conflict($"{part.Parent} is stopped, so its parts cannot be restarted; 'pryvd component start {part.Component}' starts it.");
         }
 
-        await AnswerAsync(new AgentEvent.RestartAsked(part));
-        return new RestartPartReply { Part = request.Part, Run = facts.Current?.Run ?? facts.LastEnd?.Run ?? 0 };
+        await PostAsync(new AgentEvent.RestartRequested(part));
+        return new RestartPartReply { Part = request.Part, Run = runtime.Current?.Run ?? runtime.LastEnd?.Run ?? 0 };
     }
 
-    private async Task<IReadOnlyList<InstanceFacts>> FactsAsync(string component, CancellationToken cancel)
+    private async Task<IReadOnlyList<InstanceRuntime>> QueryPartsAsync(string component, CancellationToken cancel)
     {
-        var answer = new TaskCompletionSource<IReadOnlyList<InstanceFacts>>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _questions.Enqueue(core => answer.TrySetResult(core.PartsOf(component)));
-        await AnswerAsync(new AgentEvent.Tick());
-        return await answer.Task.WaitAsync(Patience, cancel);
+        var answer = new TaskCompletionSource<IReadOnlyList<InstanceRuntime>>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _queries.Enqueue(core => answer.TrySetResult(core.PartsOf(component)));
+        await PostAsync(new AgentEvent.Tick());
+        return await answer.Task.WaitAsync(QueryTimeout, cancel);
     }
 
-    public Task<RenderInstanceReply> RenderAsync(RenderInstanceRequest request, CancellationToken cancel) => Preview.RunAsync(parts, request, cancel);
+    public Task<RenderInstanceReply> RenderAsync(RenderInstanceRequest request, CancellationToken cancel) => ConfigurationPreview.RunAsync(context, request, cancel);
 
-    private ValueTask AnswerAsync(AgentEvent answer) => _inbox.Writer.WriteAsync(answer, _stop.Token);
+    private ValueTask PostAsync(AgentEvent answer) => _inbox.Writer.WriteAsync(answer, _stop.Token);
 
     /// <summary>
     /// The loop has a dedicated thread because it blocks on the disk. A small machine has only two pool threads, and the leader's
     /// replies need one of them.
     /// </summary>
-    private Task LoopAsync(EffectRunner hands) => Task.Factory.StartNew(() => Loop(hands), _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    private Task LoopAsync(EffectRunner effectRunner) => Task.Factory.StartNew(() => Loop(effectRunner), _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    private void Loop(EffectRunner hands)
+    private void Loop(EffectRunner effectRunner)
     {
-        var core = new AgentCore(parts.Self, parts.Memory.Read());
+        var core = new AgentCore(context.Self, context.Memory.Read());
         using var timer = new Timer(_ => _inbox.Writer.TryWrite(new AgentEvent.Tick()));
         timer.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);
         while (_inbox.Reader.WaitToReadAsync(_stop.Token).AsTask().GetAwaiter().GetResult())
         {
-            var happened = Waiting();
-            var effects = core.Step(happened, BootClock.NowMs());
-            hands.Carry(effects);
-            NoteEnd(core, happened);
-            NoteStop(effects, happened);
-            while (_questions.TryDequeue(out var ask))
+            var events = ReadBatch();
+            var effects = core.Step(events, BootClock.NowMs());
+            effectRunner.Execute(effects);
+            TrackShutdown(core, events);
+            TrackStopReport(effects, events);
+            while (_queries.TryDequeue(out var query))
             {
-                ask(core);
+                query(core);
             }
 
             timer.Change(TimeSpan.FromMilliseconds(Math.Clamp(core.NextWakeBootMs - BootClock.NowMs(), 1, 60_000)), Timeout.InfiniteTimeSpan);
         }
     }
 
-    private List<AgentEvent> Waiting()
+    private List<AgentEvent> ReadBatch()
     {
         List<AgentEvent> waiting = [];
-        while (waiting.Count < MostAtOnce && _inbox.Reader.TryRead(out var next))
+        while (waiting.Count < MaxBatchSize && _inbox.Reader.TryRead(out var next))
         {
             waiting.Add(next);
         }
@@ -192,67 +192,67 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
     /// <summary>
     /// Detects the reply to the first report that announces the daemon's stop. That report requests the extended leases.
     /// </summary>
-    private void NoteStop(IReadOnlyList<AgentEffect> effects, List<AgentEvent> happened)
+    private void TrackStopReport(IReadOnlyList<AgentEffect> effects, List<AgentEvent> events)
     {
         if (_lastReport == 0)
         {
             _lastReport = effects.OfType<AgentEffect.Report>().FirstOrDefault(report => report.Message.Stopping)?.Message.Sequence ?? 0;
         }
 
-        if (_lastReport > 0 && happened.Any(one => ((one as AgentEvent.ReportAnswered)?.Sequence ?? (one as AgentEvent.ReportFailed)?.Sequence) >= _lastReport))
+        if (_lastReport > 0 && events.Any(one => ((one as AgentEvent.ReportAnswered)?.Sequence ?? (one as AgentEvent.ReportFailed)?.Sequence) >= _lastReport))
         {
             _stopAnswered.TrySetResult();
         }
     }
 
-    private void NoteEnd(AgentCore core, List<AgentEvent> happened)
+    private void TrackShutdown(AgentCore core, List<AgentEvent> events)
     {
-        if (happened.Exists(one => one is AgentEvent.MachineEnds))
+        if (events.Exists(one => one is AgentEvent.MachineShutdown))
         {
-            _endBegun.TrySetResult(TimeSpan.FromMilliseconds(core.LongestEndMs));
+            _shutdownStarted.TrySetResult(TimeSpan.FromMilliseconds(core.MaxShutdownMs));
         }
 
-        if (core.HasEnded)
+        if (core.IsShutdownComplete)
         {
-            _ended.TrySetResult();
+            _shutdownComplete.TrySetResult();
         }
     }
 
     /// <summary>Passes a state to the core immediately if it changes the assignments, and otherwise periodically.</summary>
     private async Task FollowStateAsync()
     {
-        var (session, self) = (parts.Session, parts.Self.Node);
-        var last = Orders.None;
-        for (var at = 0L; !_removal.Proven.IsCompleted;)
+        var (session, self) = (context.Session, context.Self.Node);
+        var last = NodeAssignments.None;
+        for (var at = 0L; !_removal.Confirmed.IsCompleted;)
         {
-            var moved = session.Store.RunningMoved;
-            var trustChanged = session.Parts.Trust.Changed;
+            var moved = session.Store.WorkloadChanged;
+            var trustChanged = session.Context.Trust.Changed;
             var view = session.Store.Read();
-            var unverified = session.Parts.Trust.Waiting(view.State, self);
+            var unverified = session.Context.Trust.Waiting(view.State, self);
             if (trustChanged.IsCompleted)
             {
                 // The disk may have been verified with a newer state than this one.
                 continue;
             }
 
-            var orders = Orders.Of(view.State, self, session.Epoch, view.Position.Index) with { Unverified = unverified };
-            if (!orders.SaysTheSameAs(last) || Stopwatch.GetElapsedTime(at) > AppliedPace)
+            var assignments = NodeAssignments.FromState(view.State, self, session.Epoch, view.Position.Index) with { Unverified = unverified };
+            if (!assignments.IsEquivalentTo(last) || Stopwatch.GetElapsedTime(at) > StateRefreshInterval)
             {
-                (last, at) = (orders, Stopwatch.GetTimestamp());
-                await AnswerAsync(new AgentEvent.OrdersChanged(orders));
+                (last, at) = (assignments, Stopwatch.GetTimestamp());
+                await PostAsync(new AgentEvent.AssignmentsChanged(assignments));
             }
 
             using var woken = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
             var more = last.Applied < view.Position.Index
-                ? Task.Delay(AppliedPace, woken.Token)
+                ? Task.Delay(StateRefreshInterval, woken.Token)
                 : session.Store.WaitAppliedAsync(view.Position.Index.Next(), woken.Token);
-            await Task.WhenAny(moved, more, trustChanged, _removal.Proven);
+            await Task.WhenAny(moved, more, trustChanged, _removal.Confirmed);
             await woken.CancelAsync();
             _stop.Token.ThrowIfCancellationRequested();
         }
 
         var end = session.Store.Read();
-        await AnswerAsync(new AgentEvent.OrdersChanged(Orders.OfRemoved(session.Epoch, end.Position.Index)));
+        await PostAsync(new AgentEvent.AssignmentsChanged(NodeAssignments.ForRemovedNode(session.Epoch, end.Position.Index)));
         await Task.Delay(Timeout.Infinite, _stop.Token);
     }
 
@@ -264,9 +264,9 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
             var reason = "the driver was lost";
             try
             {
-                await foreach (var ended in parts.Driver.WatchAsync(_stop.Token).Where(run => !JobWork.IsRun(run.Instance)))
+                await foreach (var ended in context.Driver.WatchAsync(_stop.Token).Where(run => !JobWork.IsRun(run.Instance)))
                 {
-                    await AnswerAsync(ended.End is null ? new AgentEvent.RunChanged(ended) : new AgentEvent.RunEnded(ended));
+                    await PostAsync(ended.End is null ? new AgentEvent.RunChanged(ended) : new AgentEvent.RunEnded(ended));
                 }
             }
             catch (DriverException failure)
@@ -274,27 +274,27 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
                 reason = failure.Message;
             }
 
-            await AnswerAsync(new AgentEvent.DriverFailed(reason));
-            await Task.Delay(DriverPause, _stop.Token);
+            await PostAsync(new AgentEvent.DriverFailed(reason));
+            await Task.Delay(DriverRetryDelay, _stop.Token);
         }
     }
 
     private async Task MeasureAsync()
     {
-        if (parts.Self is var self && (self.Address, self.Bind) != (_reportedSelf.Address, _reportedSelf.Bind))
+        if (context.Self is var self && (self.Address, self.Bind) != (_reportedSelf.Address, _reportedSelf.Bind))
         {
             _reportedSelf = self;
-            await AnswerAsync(new AgentEvent.Moved(self));
+            await PostAsync(new AgentEvent.AddressChanged(self));
         }
 
         // Scanning a thousand homes on a busy disk is slow, so it must not block the small thread pool.
-        var homes = await Task.Factory.StartNew(parts.Folders.All, _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        await AnswerAsync(new AgentEvent.Measured(meter.Measure(_tags.Items, _tags.Score) with { Homes = homes }));
+        var homes = await Task.Factory.StartNew(context.Folders.All, _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        await PostAsync(new AgentEvent.Measured(meter.Measure(_tags.Items, _tags.Score) with { Homes = homes }));
     }
 
-    private async Task AskPluginsAsync(CancellationToken stop)
+    private async Task RunPluginsAsync(CancellationToken stop)
     {
-        await plugins.AskAsync(stop);
-        _tags = plugins.Words;
+        await plugins.RunAllAsync(stop);
+        _tags = plugins.Results;
     }
 }

@@ -26,10 +26,10 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
 {
     private static long _commands;
 
-    private readonly string _mark = string.Create(CultureInfo.InvariantCulture, $"{System.Environment.ProcessId}.{Interlocked.Increment(ref _commands)}");
+    private readonly string _marker = string.Create(CultureInfo.InvariantCulture, $"{System.Environment.ProcessId}.{Interlocked.Increment(ref _commands)}");
 
     /// <summary>Time for reading the pipes after the command has ended.</summary>
-    private static readonly TimeSpan LastWords = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Runs the command. If null, the daemon runs it itself.</summary>
     public IDriver? Driver { get; init; }
@@ -52,7 +52,7 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
     public int MaxOutput { get; init; }
 
     /// <summary>Whether the returned output includes standard error.</summary>
-    public bool KeepsErrors { get; init; }
+    public bool IncludesStderr { get; init; }
 
     /// <summary>
     /// File that receives both output streams, truncated at <see cref="MaxOutput"/>. If null, standard output is returned.
@@ -60,61 +60,61 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
     public string? OutputFile { get; init; }
 
     /// <summary>Redacts variable values in messages that quote the command or its output.</summary>
-    public Wording Wording { get; init; } = Wording.Plain;
+    public Redactor Redactor { get; init; } = Redactor.None;
 
-    private bool KeepsBoth => KeepsErrors || OutputFile is not null;
+    private bool CapturesBothStreams => IncludesStderr || OutputFile is not null;
 
     /// <exception cref="System.ComponentModel.Win32Exception">The command cannot be started.</exception>
     /// <exception cref="DriverException">The command cannot be started, or was lost with its driver.</exception>
     public async Task<CommandOutcome> RunAsync(CancellationToken cancel) =>
-        (Driver is null ? null : await RunAsync(Driver, cancel)) ?? await RunHereAsync(cancel);
+        (Driver is null ? null : await RunAsync(Driver, cancel)) ?? await RunAsChildAsync(cancel);
 
     private async Task<CommandOutcome?> RunAsync(IDriver driver, CancellationToken cancel)
     {
-        await using var kept = Keep();
-        using var output = MaxOutput > 0 ? new CommandOutput(kept, MaxOutput) : null;
+        await using var captured = OpenCapture();
+        using var output = MaxOutput > 0 ? new CommandOutput(captured, MaxOutput) : null;
         var path = output?.Path ?? NullDevice.Path;
-        var order = new CommandOrder(
-            [Inside is null ? Path.GetFullPath(Command[0]) : Command[0], .. Command.Skip(1)], Environment, Folder, User, (int)Timeout.TotalMilliseconds, path, KeepsBoth ? path : NullDevice.Path)
+        var request = new CommandRequest(
+            [Inside is null ? Path.GetFullPath(Command[0]) : Command[0], .. Command.Skip(1)], Environment, Folder, User, (int)Timeout.TotalMilliseconds, path, CapturesBothStreams ? path : NullDevice.Path)
         {
             Inside = Inside,
         };
-        CommandEnd? end;
+        CommandExit? end;
         try
         {
-            end = await driver.RunAsync(order, cancel);
+            end = await driver.RunAsync(request, cancel);
         }
         finally
         {
             await (output?.FinishAsync() ?? Task.CompletedTask);
         }
 
-        return end is null ? null : new CommandOutcome(end.ExitCode, Text(kept));
+        return end is null ? null : new CommandOutcome(end.ExitCode, Text(captured));
     }
 
-    private async Task<CommandOutcome> RunHereAsync(CancellationToken cancel)
+    private async Task<CommandOutcome> RunAsChildAsync(CancellationToken cancel)
     {
         using var process = Start();
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(Timeout);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        timeout.CancelAfter(Timeout);
         process.StandardInput.Close();
-        await using var kept = Keep();
+        await using var captured = OpenCapture();
         using var gate = new SemaphoreSlim(1);
         var reading = Task.WhenAll(
-            DrainAsync(process.StandardOutput.BaseStream, kept, gate, limit.Token),
-            DrainAsync(process.StandardError.BaseStream, KeepsBoth ? kept : Stream.Null, gate, limit.Token));
+            DrainAsync(process.StandardOutput.BaseStream, captured, gate, timeout.Token),
+            DrainAsync(process.StandardError.BaseStream, CapturesBothStreams ? captured : Stream.Null, gate, timeout.Token));
         try
         {
-            await process.WaitForExitAsync(limit.Token);
-            await LetGoAsync(reading);
-            await limit.CancelAsync();
-            return new CommandOutcome(process.ExitCode, Text(kept));
+            await process.WaitForExitAsync(timeout.Token);
+            await AwaitDrainAsync(reading);
+            await timeout.CancelAsync();
+            return new CommandOutcome(process.ExitCode, Text(captured));
         }
         catch (OperationCanceledException)
         {
-            await EndAsync(process, reading);
+            await KillAsync(process, reading);
             cancel.ThrowIfCancellationRequested();
-            return new CommandOutcome(null, Text(kept));
+            return new CommandOutcome(null, Text(captured));
         }
     }
 
@@ -122,32 +122,32 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
     /// As a child of this daemon, joined to streams that are closed as the program's own are. Until 0.6: the guards of release 0.1, which outlive an upgrade, run no commands.
     /// </summary>
     /// <returns>The exit code; null when it was killed at its timeout.</returns>
-    public async Task<int?> RunHereAsync(Stream input, Stream output, Stream errors, CancellationToken cancel)
+    public async Task<int?> RunAsChildAsync(Stream input, Stream output, Stream errors, CancellationToken cancel)
     {
         using var process = Start();
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(Timeout);
-        _ = PassAsync(input, process.StandardInput.BaseStream, limit.Token);
-        var reading = Task.WhenAll(PassAsync(process.StandardOutput.BaseStream, output, limit.Token), PassAsync(process.StandardError.BaseStream, errors, limit.Token));
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        timeout.CancelAfter(Timeout);
+        _ = PumpAsync(input, process.StandardInput.BaseStream, timeout.Token);
+        var reading = Task.WhenAll(PumpAsync(process.StandardOutput.BaseStream, output, timeout.Token), PumpAsync(process.StandardError.BaseStream, errors, timeout.Token));
         try
         {
-            await process.WaitForExitAsync(limit.Token);
-            await reading.WaitAsync(limit.Token);
+            await process.WaitForExitAsync(timeout.Token);
+            await reading.WaitAsync(timeout.Token);
             return process.ExitCode;
         }
         catch (OperationCanceledException)
         {
-            await EndAsync(process, reading);
+            await KillAsync(process, reading);
             cancel.ThrowIfCancellationRequested();
             return null;
         }
         finally
         {
-            await limit.CancelAsync();
+            await timeout.CancelAsync();
         }
     }
 
-    private static async Task PassAsync(Stream from, Stream to, CancellationToken cancel)
+    private static async Task PumpAsync(Stream from, Stream to, CancellationToken cancel)
     {
         await using (from)
         await using (to)
@@ -184,47 +184,47 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
             start.Environment[name] = value;
         }
 
-        start.Environment[MarkedCommands.Variable] = _mark;
+        start.Environment[MarkedCommands.Variable] = _marker;
 
         return Process.Start(start) ?? throw new InvalidOperationException($"{Command[0]} did not start");
     }
 
-    private async Task EndAsync(Process process, Task reading)
+    private async Task KillAsync(Process process, Task reading)
     {
         process.Kill(entireProcessTree: true);
         await process.WaitForExitAsync(CancellationToken.None);
-        _ = MarkedCommands.Kill(line => line == $"{MarkedCommands.Variable}={_mark}");
-        await LetGoAsync(reading);
+        _ = MarkedCommands.Kill(line => line == $"{MarkedCommands.Variable}={_marker}");
+        await AwaitDrainAsync(reading);
     }
 
     /// <summary>
     /// Waits only briefly: the command's output is already in the pipes, and a leftover child process may keep them open forever.
     /// </summary>
-    private static async Task LetGoAsync(Task reading)
+    private static async Task AwaitDrainAsync(Task reading)
     {
-        await Task.WhenAny(reading, Task.Delay(LastWords));
+        await Task.WhenAny(reading, Task.Delay(DrainTimeout));
         _ = reading.ContinueWith(static t => t.Exception, TaskScheduler.Default);
     }
 
-    private Stream Keep() => OutputFile is null ? new MemoryStream() : File.Create(OutputFile);
+    private Stream OpenCapture() => OutputFile is null ? new MemoryStream() : File.Create(OutputFile);
 
     /// <summary>Reads to the end so that the writer never blocks on a full pipe, and keeps the output up to the limit.</summary>
-    private async Task DrainAsync(Stream from, Stream kept, SemaphoreSlim gate, CancellationToken cancel)
+    private async Task DrainAsync(Stream from, Stream captured, SemaphoreSlim gate, CancellationToken cancel)
     {
         var buffer = new byte[8_192];
         for (int read; (read = await from.ReadAsync(buffer, cancel)) > 0;)
         {
-            if (kept == Stream.Null)
+            if (captured == Stream.Null)
             {
                 continue;
             }
 
             await gate.WaitAsync(cancel);
-            var room = (int)Math.Min(read, Math.Max(0, MaxOutput - kept.Length));
-            await kept.WriteAsync(buffer.AsMemory(0, room), cancel);
+            var fitting = (int)Math.Min(read, Math.Max(0, MaxOutput - captured.Length));
+            await captured.WriteAsync(buffer.AsMemory(0, fitting), cancel);
             gate.Release();
         }
     }
 
-    private static string Text(Stream kept) => kept is MemoryStream memory ? System.Text.Encoding.UTF8.GetString(memory.ToArray()) : "";
+    private static string Text(Stream captured) => captured is MemoryStream memory ? System.Text.Encoding.UTF8.GetString(memory.ToArray()) : "";
 }

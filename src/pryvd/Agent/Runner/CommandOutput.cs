@@ -13,17 +13,17 @@ internal sealed class CommandOutput : IDisposable
 
     private const int BufferBytes = 8_192;
 
-    private readonly int[] _ends = new int[2];
+    private readonly int[] _pipe = new int[2];
     private readonly WakeUp _ended = new();
-    private readonly Stream _kept;
-    private readonly int _most;
+    private readonly Stream _captured;
+    private readonly int _maxBytes;
     private readonly Task _reading;
 
     /// <exception cref="IOException">Too many files are open.</exception>
-    public CommandOutput(Stream kept, int most)
+    public CommandOutput(Stream captured, int maxBytes)
     {
-        (_kept, _most) = (kept, most);
-        if (Sys.Pipe(_ends, Sys.CloseOnExec) != 0)
+        (_captured, _maxBytes) = (captured, maxBytes);
+        if (Sys.Pipe(_pipe, Sys.CloseOnExec) != 0)
         {
             throw new IOException($"A pipe for the output of a command could not be created: {Sys.LastError()}.");
         }
@@ -32,38 +32,38 @@ internal sealed class CommandOutput : IDisposable
     }
 
     /// <summary>The path that the command writes to.</summary>
-    public string Path => $"/proc/{Environment.ProcessId}/fd/{_ends[1]}";
+    public string Path => $"/proc/{Environment.ProcessId}/fd/{_pipe[1]}";
 
     /// <summary>Call this after the command has exited. Completes when the output has been captured.</summary>
     public Task FinishAsync()
     {
-        _ended.Ring();
+        _ended.Signal();
         return _reading;
     }
 
     /// <summary>Call this after <see cref="FinishAsync"/>.</summary>
     public void Dispose()
     {
-        _ = Sys.Close(_ends[0]);
-        _ = Sys.Close(_ends[1]);
+        _ = Sys.Close(_pipe[0]);
+        _ = Sys.Close(_pipe[1]);
         _ended.Dispose();
     }
 
     private void Read()
     {
-        Sys.PollItem[] items = [new() { Descriptor = _ends[0], Wanted = Sys.Readable }, new() { Descriptor = _ended.Descriptor, Wanted = Sys.Readable }];
+        Sys.PollItem[] items = [new() { Descriptor = _pipe[0], Events = Sys.Readable }, new() { Descriptor = _ended.Descriptor, Events = Sys.Readable }];
         var buffer = new byte[BufferBytes];
         for (var after = 0; after < PipeBytes;)
         {
-            _ = Sys.PollThrough(items, int.MaxValue);
-            if (items[0].Seen == 0 && items[1].Seen != 0)
+            _ = Sys.PollUninterrupted(items, int.MaxValue);
+            if (items[0].ReturnedEvents == 0 && items[1].ReturnedEvents != 0)
             {
                 return;
             }
 
-            var read = items[0].Seen == 0 ? 0 : (int)Sys.Read(_ends[0], buffer, buffer.Length);
-            _kept.Write(buffer, 0, (int)Math.Min(read, Math.Max(0, _most - _kept.Length)));
-            after += items[1].Seen == 0 ? 0 : read;
+            var read = items[0].ReturnedEvents == 0 ? 0 : (int)Sys.Read(_pipe[0], buffer, buffer.Length);
+            _captured.Write(buffer, 0, (int)Math.Min(read, Math.Max(0, _maxBytes - _captured.Length)));
+            after += items[1].ReturnedEvents == 0 ? 0 : read;
         }
     }
 }

@@ -17,50 +17,50 @@ namespace Pryvd.Agent.Runner;
 /// <summary>Executes effects, concurrently if they are independent. Each result is sent back to the core as an event.</summary>
 internal sealed class EffectRunner : IAsyncDisposable
 {
-    private const int DriverCallsAtOnce = 16;
-    private const int VersionsAtOnce = 4;
-    private static readonly TimeSpan TidyPace = TimeSpan.FromSeconds(30);
+    private const int MaxConcurrentDriverCalls = 16;
+    private const int MaxConcurrentInstalls = 4;
+    private static readonly TimeSpan PruneInterval = TimeSpan.FromSeconds(30);
 
-    private readonly AgentParts _parts;
-    private readonly Func<AgentEvent, ValueTask> _answer;
+    private readonly AgentContext _context;
+    private readonly Func<AgentEvent, ValueTask> _post;
     private readonly CancellationToken _stop;
     private readonly CheckRunner _checks;
-    private readonly Configuring _configuring;
-    private readonly FormerUsers _former;
-    private readonly SemaphoreSlim _driverCalls = new(DriverCallsAtOnce);
-    private readonly SemaphoreSlim _versions = new(VersionsAtOnce);
-    private readonly SemaphoreSlim _images = new(VersionsAtOnce);
+    private readonly ConfigurationWatcher _configurationWatcher;
+    private readonly RemovedUserCleaner _removedUsers;
+    private readonly SemaphoreSlim _driverCalls = new(MaxConcurrentDriverCalls);
+    private readonly SemaphoreSlim _versions = new(MaxConcurrentInstalls);
+    private readonly SemaphoreSlim _images = new(MaxConcurrentInstalls);
     private readonly Lock _gate = new();
     private readonly HashSet<Task> _work = [];
-    private readonly DiskTurns _turns = new();
+    private readonly FolderWorkQueue _folderQueue = new();
 
-    public EffectRunner(AgentParts parts, Func<AgentEvent, ValueTask> answer, CancellationToken stop)
+    public EffectRunner(AgentContext context, Func<AgentEvent, ValueTask> post, CancellationToken stop)
     {
-        (_parts, _answer, _stop) = (parts, answer, stop);
-        _former = FormerUsers.Of(parts);
-        _configuring = new Configuring(parts.Session.Store, parts.SelfNow, parts.Secrets, parts.Files, answer);
-        _checks = new CheckRunner(turned => answer(turned), BootClock.NowMs, fails => answer(fails), parts.Counts);
+        (_context, _post, _stop) = (context, post, stop);
+        _removedUsers = RemovedUserCleaner.Create(context);
+        _configurationWatcher = new ConfigurationWatcher(context.Session.Store, context.GetSelf, context.Secrets, context.Files, post);
+        _checks = new CheckRunner(changed => post(changed), BootClock.NowMs, fails => post(fails), context.Counts);
     }
 
     /// <summary>Faults when an effect fails unexpectedly.</summary>
     public TaskCompletionSource Fault { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Keeps the instances' configuration up to date until cancelled.</summary>
-    public Task ConfigureAsync() => _configuring.RunAsync(_stop);
+    public Task ConfigureAsync() => _configurationWatcher.RunAsync(_stop);
 
     /// <summary>Periodically deletes unpacked versions that are no longer needed, until cancelled.</summary>
-    public async Task TidyVersionsAsync()
+    public async Task PruneVersionsAsync()
     {
         while (true)
         {
-            await Task.Delay(TidyPace, _stop);
+            await Task.Delay(PruneInterval, _stop);
             try
             {
-                await Task.Run(() => _parts.Versions.Tidy((component, content) => FormerVersions.StayOf(_parts.Session.Store.Read().State.Running, component, content)), _stop);
+                await Task.Run(() => _context.Versions.Prune((component, content) => VersionRetentionPolicy.RetentionOf(_context.Session.Store.Read().State.Running, component, content)), _stop);
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
-                _parts.Session.Parts.Logger.LogWarning("Unused unpacked versions could not be deleted: {Reason}", failure.Message);
+                _context.Session.Context.Logger.LogWarning("Unused unpacked versions could not be deleted: {Reason}", failure.Message);
             }
         }
     }
@@ -69,15 +69,15 @@ internal sealed class EffectRunner : IAsyncDisposable
     /// Starts all effects. The agent's memory is durable when this returns. Lease renewals do not wait for that write, because
     /// their runs were persisted before they started.
     /// </summary>
-    public void Carry(IReadOnlyList<AgentEffect> effects)
+    public void Execute(IReadOnlyList<AgentEffect> effects)
     {
-        effects.OfType<AgentEffect.SetLease>().ToList().ForEach(Carry);
+        effects.OfType<AgentEffect.SetLease>().ToList().ForEach(Execute);
 
         // Set first, so that a version being installed now is not deleted as unneeded.
-        effects.OfType<AgentEffect.KeepVersions>().ToList().ForEach(_parts.Versions.Folders.Need);
+        effects.OfType<AgentEffect.KeepVersions>().ToList().ForEach(_context.Versions.Folders.SetNeeded);
         foreach (var effect in effects.Where(effect => effect is not AgentEffect.SetLease))
         {
-            Carry(effect);
+            Execute(effect);
         }
     }
 
@@ -97,56 +97,56 @@ internal sealed class EffectRunner : IAsyncDisposable
         _driverCalls.Dispose();
         _versions.Dispose();
         _images.Dispose();
-        _turns.Dispose();
+        _folderQueue.Dispose();
     }
 
-    private void Carry(AgentEffect effect)
+    private void Execute(AgentEffect effect)
     {
         switch (effect)
         {
-            case AgentEffect.Remember remember: _parts.Memory.Write(remember.Memory); break;
-            case AgentEffect.Fault fault: _parts.Session.Faults.Note($"{fault.Instance}", fault.Failure); break;
-            case AgentEffect.Say { Warning: true } say: _parts.Session.Parts.Logger.LogWarning("{Message}", say.Message); break;
-            case AgentEffect.Say say: _parts.Session.Parts.Logger.LogInformation("{Message}", say.Message); break;
+            case AgentEffect.PersistMemory remember: _context.Memory.Write(remember.Memory); break;
+            case AgentEffect.Fault fault: _context.Session.Faults.Record($"{fault.Instance}", fault.Failure); break;
+            case AgentEffect.Log { Warning: true } log: _context.Session.Context.Logger.LogWarning("{Message}", log.Message); break;
+            case AgentEffect.Log log: _context.Session.Context.Logger.LogInformation("{Message}", log.Message); break;
             case AgentEffect.Watch watch: Watch(watch); break;
-            case AgentEffect.Tell tell: Begin(effect, () => TellAsync(tell)); break;
-            case AgentEffect.Follow follow: Begin(effect, async () => await _answer(new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.Mark, await RoleTaking.FollowAsync(_parts.Hooks, follow.Assignment, _stop)))); break;
-            case AgentEffect.ChangeRole change: Begin(effect, async () => await _answer(new AgentEvent.RoleTaken(change.Run.Instance, change.Run.Run, change.Mark, await RoleTaking.ChangeAsync(_parts.Hooks, _parts.Driver, change, _stop)))); break;
-            case AgentEffect.Verify verify: Begin(effect, () => VerifyAsync(verify)); break;
-            case AgentEffect.DeleteFormerUsers former: Begin(effect, async () => await _answer(new AgentEvent.FormerUsersDeleted(former.Run.Instance, former.Run.Run, await _former.DeleteAsync(former.Assignment, _stop)))); break;
-            case AgentEffect.Thaw thaw: Begin(effect, () => ThawAsync(thaw)); break;
-            case AgentEffect.CountRestart restart: Begin(effect, () =>
+            case AgentEffect.NotifyReload reload: RunInBackground(effect, () => NotifyReloadAsync(reload)); break;
+            case AgentEffect.Follow follow: RunInBackground(effect, async () => await _post(new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.RoleKey, await RoleHooks.FollowAsync(_context.Hooks, follow.Assignment, _stop)))); break;
+            case AgentEffect.ChangeRole change: RunInBackground(effect, async () => await _post(new AgentEvent.RoleTaken(change.Run.Instance, change.Run.Run, change.RoleKey, await RoleHooks.ChangeAsync(_context.Hooks, _context.Driver, change, _stop)))); break;
+            case AgentEffect.Verify verify: RunInBackground(effect, () => VerifyAsync(verify)); break;
+            case AgentEffect.DeleteRemovedUsers deletion: RunInBackground(effect, async () => await _post(new AgentEvent.RemovedUsersDeleted(deletion.Run.Instance, deletion.Run.Run, await _removedUsers.DeleteAsync(deletion.Assignment, _stop)))); break;
+            case AgentEffect.Thaw thaw: RunInBackground(effect, () => ThawAsync(thaw)); break;
+            case AgentEffect.CountRestart restart: RunInBackground(effect, () =>
             {
-                if (_parts.Session.Store.Read().State.Running.Assignments.Find(restart.Instance.Whole) is { } crashed)
+                if (_context.Session.Store.Read().State.Running.Assignments.Find(restart.Instance.Parent) is { } crashed)
                 {
-                    _parts.Crashes.Add(crashed, _parts.Session.Time.Now);
+                    _context.Crashes.Add(crashed, _context.Session.Time.Now);
                 }
 
-                _parts.Restarts.Count(restart.Instance, restart.Run, restart.How);
+                _context.Restarts.Count(restart.Instance, restart.Run, restart.ExitDescription);
                 return Task.CompletedTask;
             }); break;
             case AgentEffect.Unwatch unwatch: _checks.Unwatch(unwatch.Instance, unwatch.Run); break;
-            case AgentEffect.Configure configure: _configuring.Follow(configure.Assignment); break;
+            case AgentEffect.Configure configure: _configurationWatcher.Watch(configure.Assignment); break;
             case AgentEffect.KeepVersions: break;
-            case AgentEffect.CleanUp gone:
-                _configuring.Leave(gone.Instance);
-                InTurn(effect, gone.Instance, () => CleanUp(gone), $"the remains of {gone.Instance} could not be cleaned up");
+            case AgentEffect.CleanUp cleanUp:
+                _configurationWatcher.Unwatch(cleanUp.Instance);
+                EnqueueFolderWork(effect, cleanUp.Instance, () => CleanUp(cleanUp), $"the remains of {cleanUp.Instance} could not be cleaned up");
                 break;
-            case AgentEffect.MakeFolder folder: Begin(effect, _turns.Enter($"{folder.Assignment.Instance.Whole}", () => _answer(MakeFolder(folder.Assignment)).AsTask())); break;
-            case AgentEffect.MakeVersion version: Begin(effect, () => MakeVersionAsync(version)); break;
-            case AgentEffect.ListRuns: Begin(effect, () => DriverAsync(ListAsync)); break;
-            case AgentEffect.Start start: Begin(effect, () => StartAsync(start.Order)); break;
-            case AgentEffect.Stop stop: Begin(effect, () => DriverAsync(() => _parts.Driver.StopAsync(stop.Instance, stop.Run, stop.Policy, _stop))); break;
-            case AgentEffect.SetStop stop: Begin(effect, () => DriverAsync(() => _parts.Driver.SetStopAsync(stop.Instance, stop.Run, stop.Policy, _stop))); break;
-            case AgentEffect.SetLease lease: Begin(effect, () => CallAsync(() => _parts.Driver.SetLeaseAsync(lease.Instance, lease.Run, lease.LeaseEndBootMs, _stop))); break;
-            case AgentEffect.ShortenLease lease: Begin(effect, () => CallAsync(() => _parts.Driver.ShortenLeaseAsync(lease.Instance, lease.Run, lease.LeaseEndBootMs, _stop))); break;
-            case AgentEffect.Forget forget: Begin(effect, () => DriverAsync(() => _parts.Driver.ForgetAsync(forget.Instance, forget.Run, _stop))); break;
-            case AgentEffect.Report report: Begin(effect, () => ReportAsync(report)); break;
+            case AgentEffect.CreateFolder folder: RunInBackground(effect, _folderQueue.Enqueue($"{folder.Assignment.Instance.Parent}", () => _post(CreateFolder(folder.Assignment)).AsTask())); break;
+            case AgentEffect.InstallVersion version: RunInBackground(effect, () => InstallVersionAsync(version)); break;
+            case AgentEffect.ListRuns: RunInBackground(effect, () => DriverAsync(ListAsync)); break;
+            case AgentEffect.Start start: RunInBackground(effect, () => StartAsync(start.Request)); break;
+            case AgentEffect.Stop stop: RunInBackground(effect, () => DriverAsync(() => _context.Driver.StopAsync(stop.Instance, stop.Run, stop.Policy, _stop))); break;
+            case AgentEffect.SetStop stop: RunInBackground(effect, () => DriverAsync(() => _context.Driver.SetStopAsync(stop.Instance, stop.Run, stop.Policy, _stop))); break;
+            case AgentEffect.SetLease lease: RunInBackground(effect, () => CallAsync(() => _context.Driver.SetLeaseAsync(lease.Instance, lease.Run, lease.LeaseEndBootMs, _stop))); break;
+            case AgentEffect.ShortenLease lease: RunInBackground(effect, () => CallAsync(() => _context.Driver.ShortenLeaseAsync(lease.Instance, lease.Run, lease.LeaseEndBootMs, _stop))); break;
+            case AgentEffect.Forget forget: RunInBackground(effect, () => DriverAsync(() => _context.Driver.ForgetAsync(forget.Instance, forget.Run, _stop))); break;
+            case AgentEffect.Report report: RunInBackground(effect, () => ReportAsync(report)); break;
             default: throw new InvalidOperationException($"there is no handler for {effect.GetType().Name}");
         }
     }
 
-    private void Begin(AgentEffect effect, Func<Task> work)
+    private void RunInBackground(AgentEffect effect, Func<Task> work)
     {
         var task = Task.Run(() => GuardedAsync(effect, work));
         lock (_gate)
@@ -175,10 +175,10 @@ internal sealed class EffectRunner : IAsyncDisposable
         {
             // The session is ending. The next session lists the actual runs.
         }
-        catch (Exception failure) when (Faults.IsOfWork(failure) && !_stop.IsCancellationRequested)
+        catch (Exception failure) when (FaultTracker.IsRecoverable(failure) && !_stop.IsCancellationRequested)
         {
-            _parts.Session.Faults.Note($"executing an action on this node ({effect.GetType().Name})", failure);
-            await _answer(FailureOf(effect, $"internal error in pryvd: {failure.Message}"));
+            _context.Session.Faults.Record($"executing an action on this node ({effect.GetType().Name})", failure);
+            await _post(FailureOf(effect, $"internal error in pryvd: {failure.Message}"));
         }
         catch (Exception failure)
         {
@@ -189,20 +189,20 @@ internal sealed class EffectRunner : IAsyncDisposable
     /// <summary>Returns the event for an effect that failed unexpectedly. The core waits for an answer to each effect.</summary>
     internal static AgentEvent FailureOf(AgentEffect effect, string reason) => effect switch
     {
-        AgentEffect.MakeFolder folder => new AgentEvent.FolderFailed(folder.Assignment.Instance, folder.Assignment.Generation, reason, false),
-        AgentEffect.MakeVersion version => new AgentEvent.VersionFailed(version.Key, reason, false),
-        AgentEffect.Start start => new AgentEvent.StartFailed(start.Order.Instance, start.Order.Run, reason),
+        AgentEffect.CreateFolder folder => new AgentEvent.FolderFailed(folder.Assignment.Instance, folder.Assignment.Generation, reason, false),
+        AgentEffect.InstallVersion version => new AgentEvent.VersionFailed(version.Key, reason, false),
+        AgentEffect.Start start => new AgentEvent.StartFailed(start.Request.Instance, start.Request.Run, reason),
         AgentEffect.Verify verify => new AgentEvent.Verified(verify.Run.Instance, verify.Run.Run, reason),
-        AgentEffect.Tell tell => new AgentEvent.Told(tell.Run.Instance, tell.Run.Run, tell.Changed.ToDictionary(file => file.Path, file => tell.Configuration.Marks[file.Path]), reason),
-        AgentEffect.Follow follow => new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.Mark, reason),
-        AgentEffect.ChangeRole change => new AgentEvent.RoleTaken(change.Run.Instance, change.Run.Run, change.Mark, reason),
-        AgentEffect.DeleteFormerUsers former => new AgentEvent.FormerUsersDeleted(former.Run.Instance, former.Run.Run, reason),
+        AgentEffect.NotifyReload reload => new AgentEvent.ReloadNotified(reload.Run.Instance, reload.Run.Run, reload.Changed.ToDictionary(file => file.Path, file => reload.Configuration.ContentHashes[file.Path]), reason),
+        AgentEffect.Follow follow => new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.RoleKey, reason),
+        AgentEffect.ChangeRole change => new AgentEvent.RoleTaken(change.Run.Instance, change.Run.Run, change.RoleKey, reason),
+        AgentEffect.DeleteRemovedUsers deletion => new AgentEvent.RemovedUsersDeleted(deletion.Run.Instance, deletion.Run.Run, reason),
         AgentEffect.Thaw thaw => new AgentEvent.Thawed(thaw.Run.Instance, thaw.Run.Run, reason),
         AgentEffect.Report report => new AgentEvent.ReportFailed(report.Message.Sequence),
         _ => new AgentEvent.DriverFailed(reason),
     };
 
-    private void InTurn(AgentEffect effect, InstanceId instance, Action work, string failed) => Begin(effect, _turns.Enter($"{instance.Whole}", () =>
+    private void EnqueueFolderWork(AgentEffect effect, InstanceId instance, Action work, string failed) => RunInBackground(effect, _folderQueue.Enqueue($"{instance.Parent}", () =>
     {
         try
         {
@@ -210,116 +210,116 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            _parts.Session.Parts.Logger.LogWarning("On this node {What}: {Reason}", failed, failure.Message);
+            _context.Session.Context.Logger.LogWarning("On this node {What}: {Reason}", failed, failure.Message);
         }
 
         return Task.CompletedTask;
     }));
 
-    private AgentEvent MakeFolder(Assignment order)
+    private AgentEvent CreateFolder(Assignment assignment)
     {
         try
         {
-            CopyStore.TrashIfPurged(_parts.Self.Paths, order.Instance, _parts.Session.ClusterId, _parts.Session.Store.Read().State);
-            if (_parts.Folders.Make(order) is { } aside)
+            CopyStore.TrashIfPurged(_context.Self.Paths, assignment.Instance, _context.Session.ClusterId, _context.Session.Store.Read().State);
+            if (_context.Folders.Ensure(assignment) is { } warning)
             {
-                _parts.Session.Parts.Logger.LogWarning("{Message}", aside);
+                _context.Session.Context.Logger.LogWarning("{Message}", warning);
             }
 
-            return new AgentEvent.FolderMade(order.Instance, order.Generation, _former.AreIn(order)) { NeedsThaw = NeedsThaw(order) };
+            return new AgentEvent.FolderCreated(assignment.Instance, assignment.Generation, _removedUsers.MustDeleteBeforeServing(assignment)) { NeedsThaw = NeedsThaw(assignment) };
         }
         catch (DataLostException lost)
         {
-            return new AgentEvent.FolderFailed(order.Instance, order.Generation, lost.Message, true);
+            return new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, lost.Message, true);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            return new AgentEvent.FolderFailed(order.Instance, order.Generation, failure.Message, false);
+            return new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, failure.Message, false);
         }
     }
 
     /// <summary>A follower takes no writes, so it need not wait for the hook.</summary>
-    private bool NeedsThaw(Assignment order) =>
-        order.Role != InstanceRole.Follower
-        && order.Spec.Hooks.ContainsKey(HookNames.Thaw)
-        && new HeldNotes(_parts.Self.Paths).Has(order.Instance.Whole);
+    private bool NeedsThaw(Assignment assignment) =>
+        assignment.Role != InstanceRole.Follower
+        && assignment.Spec.Hooks.ContainsKey(HookNames.Thaw)
+        && new PendingThaws(_context.Self.Paths).Has(assignment.Instance.Parent);
 
     private async Task ThawAsync(AgentEffect.Thaw thaw)
     {
         string? error = null;
         if (NeedsThaw(thaw.Assignment))
         {
-            var result = await _parts.Hooks.RunAsync(thaw.Assignment, HookNames.Thaw, HookRunner.NoMore, readsOutput: false, _stop);
-            error = result.Problem;
+            var result = await _context.Hooks.RunAsync(thaw.Assignment, HookNames.Thaw, HookRunner.NoVariables, readsOutput: false, _stop);
+            error = result.Error;
         }
 
         if (error is null)
         {
-            new HeldNotes(_parts.Self.Paths).Delete(thaw.Assignment.Instance.Whole);
+            new PendingThaws(_context.Self.Paths).Delete(thaw.Assignment.Instance.Parent);
         }
 
-        await _answer(new AgentEvent.Thawed(thaw.Run.Instance, thaw.Run.Run, error));
+        await _post(new AgentEvent.Thawed(thaw.Run.Instance, thaw.Run.Run, error));
     }
 
-    private void CleanUp(AgentEffect.CleanUp gone)
+    private void CleanUp(AgentEffect.CleanUp cleanUp)
     {
-        _parts.Files.Delete(gone.Instance);
-        if (!gone.IsLast)
+        _context.Files.Delete(cleanUp.Instance);
+        if (!cleanUp.IsLast)
         {
             return;
         }
 
-        var instance = gone.Instance.Whole;
-        var hasMoved = _parts.Session.Store.Read().State.Running.Assignments.Find(instance) is { HomeJob: > 0 };
-        if (_parts.Folders.CleanUp(instance) is { } kept && !hasMoved)
+        var instance = cleanUp.Instance.Parent;
+        var hasMoved = _context.Session.Store.Read().State.Running.Assignments.Find(instance) is { HomeJob: > 0 };
+        if (_context.Folders.CleanUp(instance) is { } home && !hasMoved)
         {
-            _parts.Session.Parts.Logger.LogWarning("{Instance} is no longer assigned to this node; its data stays in {Folder}. Delete it if it is not needed.", instance, kept);
+            _context.Session.Context.Logger.LogWarning("{Instance} is no longer assigned to this node; its data stays in {Folder}. Delete it if it is not needed.", instance, home);
         }
     }
 
-    private async Task MakeVersionAsync(AgentEffect.MakeVersion version)
+    private async Task InstallVersionAsync(AgentEffect.InstallVersion version)
     {
         // Images have a separate limit, so that a hanging container engine does not block other versions.
-        var turn = version.Spec.Image is null ? _versions : _images;
-        await turn.WaitAsync(_stop);
+        var limiter = version.Spec.Image is null ? _versions : _images;
+        await limiter.WaitAsync(_stop);
         try
         {
-            await _parts.Versions.MakeAsync(version.Key, version.Spec, version.Configuration, stage => _ = _answer(new AgentEvent.VersionStaged(version.Key, stage)).AsTask(), _stop);
-            await _answer(new AgentEvent.VersionMade(version.Key));
+            await _context.Versions.InstallAsync(version.Key, version.Spec, version.Configuration, stage => _ = _post(new AgentEvent.VersionStaged(version.Key, stage)).AsTask(), _stop);
+            await _post(new AgentEvent.VersionInstalled(version.Key));
         }
         catch (ArtifactException failure)
         {
-            await _answer(new AgentEvent.VersionFailed(version.Key, failure.Message, failure.IsFinal));
+            await _post(new AgentEvent.VersionFailed(version.Key, failure.Message, failure.IsPermanent));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            await _answer(new AgentEvent.VersionFailed(version.Key, failure.Message, false));
+            await _post(new AgentEvent.VersionFailed(version.Key, failure.Message, false));
         }
         finally
         {
-            turn.Release();
+            limiter.Release();
         }
     }
 
-    private async Task StartAsync(StartOrder order)
+    private async Task StartAsync(StartRequest request)
     {
-        if (await TakenPorts.OfAsync(order, _stop) is { } taken)
+        if (await PortConflicts.FindAsync(request, _stop) is { } taken)
         {
-            await _answer(new AgentEvent.StartFailed(order.Instance, order.Run, taken, StatusNote.PortTaken));
+            await _post(new AgentEvent.StartFailed(request.Instance, request.Run, taken, StatusReason.PortTaken));
             return;
         }
 
         await _driverCalls.WaitAsync(_stop);
         try
         {
-            var run = await _parts.Driver.StartAsync(order.Container is null ? OnMachine(order) : await CompleteAsync(order), _stop);
-            _parts.Counts.Started(order.Instance.Component);
-            await _answer(new AgentEvent.Started(run));
-            InTurn(new AgentEffect.ListRuns(), order.Instance, () => _configuring.Started(order.Instance), $"files that {order.Instance} does not need any more could not be deleted");
+            var run = await _context.Driver.StartAsync(request.Container is null ? OnMachine(request) : await CompleteAsync(request), _stop);
+            _context.Counts.Started(request.Instance.Component);
+            await _post(new AgentEvent.Started(run));
+            EnqueueFolderWork(new AgentEffect.ListRuns(), request.Instance, () => _configurationWatcher.Started(request.Instance), $"files that {request.Instance} does not need any more could not be deleted");
         }
         catch (Exception failure) when (failure is DriverException or IOException)
         {
-            await _answer(new AgentEvent.StartFailed(order.Instance, order.Run, failure.Message));
+            await _post(new AgentEvent.StartFailed(request.Instance, request.Run, failure.Message));
         }
         finally
         {
@@ -328,12 +328,12 @@ internal sealed class EffectRunner : IAsyncDisposable
     }
 
     /// <summary>Queued, so that parts that share a folder do not create it concurrently.</summary>
-    private async Task<StartOrder> CompleteAsync(StartOrder order)
+    private async Task<StartRequest> CompleteAsync(StartRequest request)
     {
-        var completed = order;
-        await _turns.Enter($"{order.Instance.Whole}", () =>
+        var completed = request;
+        await _folderQueue.Enqueue($"{request.Instance.Parent}", () =>
         {
-            completed = _parts.Images.Complete(order);
+            completed = _context.Images.Complete(request);
             return Task.CompletedTask;
         })();
         return completed;
@@ -342,14 +342,14 @@ internal sealed class EffectRunner : IAsyncDisposable
     /// <summary>Runs that belong to jobs are filtered out, because they are not instances.</summary>
     private async Task ListAsync()
     {
-        var runs = await _parts.Driver.ListAsync(_stop);
-        await _answer(new AgentEvent.RunsListed([.. runs.Where(run => !JobWork.IsRun(run.Instance))]));
+        var runs = await _context.Driver.ListAsync(_stop);
+        await _post(new AgentEvent.RunsListed([.. runs.Where(run => !JobWork.IsRun(run.Instance))]));
     }
 
-    private static StartOrder OnMachine(StartOrder order)
+    private static StartRequest OnMachine(StartRequest request)
     {
-        var program = ProgramPath.Find(order.Command[0], order.Environment[InstanceVariables.Artifact], order.Environment["PATH"]);
-        return order with { Command = [program, .. order.Command.Skip(1)], User = order.User is null ? null : UserAccount.Find(order.User).Name };
+        var executable = ExecutablePath.Find(request.Command[0], request.Environment[InstanceVariables.Artifact], request.Environment["PATH"]);
+        return request with { Command = [executable, .. request.Command.Skip(1)], User = request.User is null ? null : UserAccount.Find(request.User).Name };
     }
 
     private async Task DriverAsync(Func<Task> call)
@@ -377,7 +377,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
         catch (DriverException failure)
         {
-            await _answer(new AgentEvent.DriverFailed(failure.Message));
+            await _post(new AgentEvent.DriverFailed(failure.Message));
         }
     }
 
@@ -385,13 +385,13 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         try
         {
-            var reply = await _parts.ReportAsync(report.Message, TimeSpan.FromMilliseconds(report.PatienceMs), _stop);
-            await _answer(new AgentEvent.ReportAnswered(report.Message.Sequence, reply));
+            var reply = await _context.ReportAsync(report.Message, TimeSpan.FromMilliseconds(report.TimeoutMs), _stop);
+            await _post(new AgentEvent.ReportAnswered(report.Message.Sequence, reply));
         }
         catch (RpcException failure)
         {
-            _parts.Session.Parts.Logger.LogDebug("No leader accepted the agent's report: {Reason}", failure.Status.Detail);
-            await _answer(new AgentEvent.ReportFailed(report.Message.Sequence));
+            _context.Session.Context.Logger.LogDebug("No leader accepted the agent's report: {Reason}", failure.Status.Detail);
+            await _post(new AgentEvent.ReportFailed(report.Message.Sequence));
         }
     }
 
@@ -399,33 +399,33 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private async Task VerifyAsync(AgentEffect.Verify verify)
     {
-        var problem = verify.Assignment.Spec.Update?.Verify is { } check ? await VersionCheck.RunAsync(check, TargetOf(verify.Run, verify.Assignment, verify.Configuration), _stop) : null;
-        await _answer(new AgentEvent.Verified(verify.Run.Instance, verify.Run.Run, problem));
+        var error = verify.Assignment.Spec.Update?.Verify is { } check ? await VersionCheck.RunAsync(check, TargetOf(verify.Run, verify.Assignment, verify.Configuration), _stop) : null;
+        await _post(new AgentEvent.Verified(verify.Run.Instance, verify.Run.Run, error));
     }
 
-    private async Task TellAsync(AgentEffect.Tell tell)
+    private async Task NotifyReloadAsync(AgentEffect.NotifyReload reload)
     {
-        var problem = await Telling.RunAsync(tell, TargetOf(tell.Run, tell.Assignment, tell.Configuration), _parts.Driver, _stop);
-        var (run, paths) = (tell.Run, tell.Changed.Select(file => file.Path).ToList());
-        if (problem.Length > 0)
+        var error = await ReloadNotifier.RunAsync(reload, TargetOf(reload.Run, reload.Assignment, reload.Configuration), _context.Driver, _stop);
+        var (run, paths) = (reload.Run, reload.Changed.Select(file => file.Path).ToList());
+        if (error.Length > 0)
         {
-            _parts.Session.Parts.Logger.LogWarning("{Instance}: {Problem}", run.Instance, problem);
+            _context.Session.Context.Logger.LogWarning("{Instance}: {Problem}", run.Instance, error);
         }
 
-        await _answer(new AgentEvent.Told(run.Instance, run.Run, paths.ToDictionary(path => path, path => tell.Configuration.Marks[path]), problem));
+        await _post(new AgentEvent.ReloadNotified(run.Instance, run.Run, paths.ToDictionary(path => path, path => reload.Configuration.ContentHashes[path]), error));
     }
 
     /// <summary>Builds the target for the instance's checks and commands.</summary>
     private ProbeTarget TargetOf(DriverInstance run, Assignment assignment, Configuration configuration)
     {
-        var environment = StartOrders.EnvironmentOf(assignment, _parts.Self, _parts.Session.Epoch, configuration);
+        var environment = StartRequestBuilder.EnvironmentOf(assignment, _context.Self, _context.Session.Epoch, configuration);
         var target = assignment.Spec.Image is null
-            ? new ProbeTarget(() => _parts.Self.Bind, assignment.Ports, environment, environment[InstanceVariables.Data], environment[InstanceVariables.Artifact], assignment.Spec.User)
-            : new ProbeTarget(() => _parts.Self.Bind, assignment.Ports, NodeImages.EnvironmentOf(_parts.Self.Paths.Version(VersionKey.Of(assignment)), environment), "/", "", null)
+            ? new ProbeTarget(() => _context.Self.Bind, assignment.Ports, environment, environment[InstanceVariables.Data], environment[InstanceVariables.Artifact], assignment.Spec.User)
+            : new ProbeTarget(() => _context.Self.Bind, assignment.Ports, NodeImages.EnvironmentOf(_context.Self.Paths.Version(VersionKey.For(assignment)), environment), "/", "", null)
             {
-                Inside = (run.Instance, run.Run),
+                Container = (run.Instance, run.Run),
             };
         var isKnown = configuration.IsFor(assignment) || !Configuration.IsNeededBy(assignment.Spec);
-        return target with { Driver = _parts.Driver, MayQuote = isKnown, Variables = configuration.Values, Wording = Wording.Of(assignment.Spec, environment, configuration), Published = [.. assignment.Spec.Ports.Where(port => port.Inside is not null)] };
+        return target with { Driver = _context.Driver, CanQuoteOutput = isKnown, Variables = configuration.Values, Redactor = Redactor.Create(assignment.Spec, environment, configuration), Published = [.. assignment.Spec.Ports.Where(port => port.Inside is not null)] };
     }
 }

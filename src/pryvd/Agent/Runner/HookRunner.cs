@@ -10,9 +10,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>The result of a hook.</summary>
-/// <param name="Problem">The error message, or null on success.</param>
+/// <param name="Error">The error message, or null on success.</param>
 /// <param name="Output">Standard output, if it was requested.</param>
-internal sealed record HookOutcome(string? Problem, string Output);
+internal sealed record HookOutcome(string? Error, string Output);
 
 /// <summary>
 /// Runs the hooks of instances on this node, either in the instance's container or with its user, folder and environment.
@@ -21,27 +21,27 @@ internal sealed record HookOutcome(string? Problem, string Output);
 /// <param name="self">Returns the current description of this node.</param>
 /// <param name="secrets">Decrypts the variables that a hook references.</param>
 /// <param name="driver">If null, the daemon runs the hooks itself.</param>
-internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self, OpenedSecrets secrets, IDriver? driver)
+internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self, SecretCache secrets, IDriver? driver)
 {
-    public static readonly IReadOnlyDictionary<string, string> NoMore = new Dictionary<string, string>();
+    public static readonly IReadOnlyDictionary<string, string> NoVariables = new Dictionary<string, string>();
 
     private const int MaxOutput = 1 << 16;
 
     /// <summary>Number of trailing characters of a failed hook's output that are included in the error.</summary>
-    private const int LastWords = 200;
+    private const int MaxErrorLength = 200;
 
     /// <summary>Runs a hook of an instance.</summary>
     /// <param name="hook">The name of a hook that the component defines.</param>
-    /// <param name="more">Variables that add to or override the instance's environment, for example to select another
+    /// <param name="variables">Variables that add to or override the instance's environment, for example to select another
     /// folder.</param>
     /// <param name="readsOutput">True if the output is a result. Otherwise it is only used to explain a failure.</param>
     /// <param name="cancel">Kills the hook.</param>
     public async Task<HookOutcome> RunAsync(
-        Assignment order, string hook, IReadOnlyDictionary<string, string> more, bool readsOutput, CancellationToken cancel)
+        Assignment assignment, string hook, IReadOnlyDictionary<string, string> variables, bool readsOutput, CancellationToken cancel)
     {
         try
         {
-            return await RunAsync(hook, await PrepareAsync(order, hook, more, cancel), readsOutput, cancel);
+            return await RunAsync(hook, await PrepareAsync(assignment, hook, variables, cancel), readsOutput, cancel);
         }
         catch (Exception failure) when (failure is DriverException or IOException)
         {
@@ -50,17 +50,17 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
     }
 
     /// <summary>Runs a hook that was already prepared.</summary>
-    public static async Task<HookOutcome> RunAsync(string hook, BoundedCommand ready, bool readsOutput, CancellationToken cancel)
+    public static async Task<HookOutcome> RunAsync(string hook, BoundedCommand prepared, bool readsOutput, CancellationToken cancel)
     {
         try
         {
-            var command = ready with { MaxOutput = MaxOutput, KeepsErrors = !readsOutput };
+            var command = prepared with { MaxOutput = MaxOutput, IncludesStderr = !readsOutput };
             var outcome = await command.RunAsync(cancel);
-            return outcome.ExitCode == 0 ? new HookOutcome(null, outcome.Output) : new HookOutcome(Problem(hook, command, outcome, readsOutput), "");
+            return outcome.ExitCode == 0 ? new HookOutcome(null, outcome.Output) : new HookOutcome(DescribeFailure(hook, command, outcome, readsOutput), "");
         }
         catch (Exception failure) when (failure is Win32Exception or DriverException or IOException or UnauthorizedAccessException)
         {
-            return new HookOutcome($"hook {hook} could not be run: {ready.Wording.Of(failure.Message)}", "");
+            return new HookOutcome($"hook {hook} could not be run: {prepared.Redactor.Redact(failure.Message)}", "");
         }
     }
 
@@ -68,44 +68,44 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
     /// <exception cref="IOException">A variable has no value, the executable is missing, or the container is not
     /// running.</exception>
     /// <exception cref="DriverException">The driver could not list the containers.</exception>
-    public async Task<BoundedCommand> PrepareAsync(Assignment order, string hook, IReadOnlyDictionary<string, string> more, CancellationToken cancel)
+    public async Task<BoundedCommand> PrepareAsync(Assignment assignment, string hook, IReadOnlyDictionary<string, string> variables, CancellationToken cancel)
     {
-        order = PartOrders.OfHook(order, hook);
-        var (spec, node) = (order.Spec.Hooks[hook], self());
-        var reading = new Reading(order, new ClusterFacts(state(), node, null), secrets);
-        var (values, problem) = await reading.ValuesAsync(cancel);
-        if (problem.Length > 0)
+        assignment = PartAssignments.ForHook(assignment, hook);
+        var (spec, node) = (assignment.Spec.Hooks[hook], self());
+        var loader = new ConfigurationLoader(assignment, new TemplateData(state(), node, null), secrets);
+        var (values, error) = await loader.ValuesAsync(cancel);
+        if (error.Length > 0)
         {
-            throw new IOException(problem);
+            throw new IOException(error);
         }
 
-        var configuration = Configuration.None with { Values = values, Secrets = reading.OpenSecrets(), Role = RoleFacts.Of(state(), order) };
-        var environment = StartOrders.EnvironmentOf(order, node, state().Cluster!.Epoch, configuration);
-        var wording = Wording.Of(order.Spec, environment, configuration);
-        var folder = more.GetValueOrDefault(InstanceVariables.Data) ?? environment[InstanceVariables.Data];
-        if (order.Spec.Image is not null)
+        var configuration = Configuration.None with { Values = values, Secrets = loader.OpenSecrets(), Role = RoleInfo.From(state(), assignment) };
+        var environment = StartRequestBuilder.EnvironmentOf(assignment, node, state().Cluster!.Epoch, configuration);
+        var redactor = Redactor.Create(assignment.Spec, environment, configuration);
+        var folder = variables.GetValueOrDefault(InstanceVariables.Data) ?? environment[InstanceVariables.Data];
+        if (assignment.Spec.Image is not null)
         {
-            environment = new(NodeImages.EnvironmentOf(node.Paths.Version(VersionKey.Of(order)), environment), StringComparer.Ordinal);
+            environment = new(NodeImages.EnvironmentOf(node.Paths.Version(VersionKey.For(assignment)), environment), StringComparer.Ordinal);
         }
 
         environment[InstanceVariables.Hook] = hook;
-        foreach (var (name, value) in more)
+        foreach (var (name, value) in variables)
         {
             environment[name] = value;
         }
 
-        List<string> command = [.. spec.Command.Select(word => StartOrders.Replace(word, environment, values))];
-        if (order.Spec.Image is null)
+        List<string> command = [.. spec.Command.Select(argument => StartRequestBuilder.Interpolate(argument, environment, values))];
+        if (assignment.Spec.Image is null)
         {
-            command[0] = ProgramPath.Find(command[0], environment[InstanceVariables.Artifact], environment["PATH"], wording);
+            command[0] = ExecutablePath.Find(command[0], environment[InstanceVariables.Artifact], environment["PATH"], redactor);
         }
 
-        return new BoundedCommand(command, environment, order.Spec.Image is null ? folder : "/")
+        return new BoundedCommand(command, environment, assignment.Spec.Image is null ? folder : "/")
         {
             Driver = driver,
-            Wording = wording,
-            Inside = order.Spec.Image is null ? null : (order.Instance, await RunOfAsync(order.Instance, cancel)),
-            User = order.Spec.Image is null ? order.Spec.User : null,
+            Redactor = redactor,
+            Inside = assignment.Spec.Image is null ? null : (assignment.Instance, await RunOfAsync(assignment.Instance, cancel)),
+            User = assignment.Spec.Image is null ? assignment.Spec.User : null,
             Timeout = TimeSpan.FromMilliseconds(spec.TimeoutMs),
         };
     }
@@ -114,12 +114,12 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
         (driver is null ? [] : await driver.ListAsync(cancel)).LastOrDefault(run => run.Instance == instance && run.End is null)?.Run
         ?? throw new IOException($"{instance} is not running, and its hooks run in its container");
 
-    private static string Problem(string hook, BoundedCommand command, CommandOutcome outcome, bool readsOutput)
+    private static string DescribeFailure(string hook, BoundedCommand command, CommandOutcome outcome, bool readsOutput)
     {
         var ended = outcome.ExitCode is { } code
             ? string.Create(CultureInfo.InvariantCulture, $"exited with code {code}")
             : string.Create(CultureInfo.InvariantCulture, $"did not finish within {command.Timeout.TotalSeconds:0.#} s and was killed");
-        var last = readsOutput ? "" : command.Wording.Of(outcome.Output).Trim();
-        return $"hook {hook} {ended}{(last.Length == 0 ? "" : $": {last[Math.Max(0, last.Length - LastWords)..].ReplaceLineEndings(" ")}")}";
+        var last = readsOutput ? "" : command.Redactor.Redact(outcome.Output).Trim();
+        return $"hook {hook} {ended}{(last.Length == 0 ? "" : $": {last[Math.Max(0, last.Length - MaxErrorLength)..].ReplaceLineEndings(" ")}")}";
     }
 }

@@ -38,9 +38,9 @@ internal static class LoginLocale
 
     private static (string Name, string Value)? Setting(string line)
     {
-        var parts = line.Trim().Split('=', 2);
-        return parts.Length == 2 && (parts[0] is Language or "LANGUAGE" || parts[0].StartsWith("LC_", StringComparison.Ordinal)) && parts[1].Trim('"', '\'') is { Length: > 0 } value
-            ? (parts[0], value)
+        var fields = line.Trim().Split('=', 2);
+        return fields.Length == 2 && (fields[0] is Language or "LANGUAGE" || fields[0].StartsWith("LC_", StringComparison.Ordinal)) && fields[1].Trim('"', '\'') is { Length: > 0 } value
+            ? (fields[0], value)
             : null;
     }
 }

@@ -24,13 +24,13 @@ internal sealed partial class MemoryFile(LocalStore store)
         {
             var document = JsonSerializer.Deserialize(bytes, MemoryFormat.Default.Document)!;
             return new AgentMemory(
-                new OrderMark(new Epoch(document.Epoch), document.Generation),
+                new AssignmentStamp(new Epoch(document.Epoch), document.Generation),
                 document.RunsBelow,
                 document.Obeyed.Where(o => InstanceId.TryParseWithPart(o.Instance, out _)).ToImmutableSortedDictionary(
-                    o => Parse(o.Instance), o => new ObeyedOrder(new OrderMark(new Epoch(o.Epoch), o.Generation), new StopPolicy(o.Signal, o.GraceMs), o.HomeMade, FormerOf(o))
+                    o => Parse(o.Instance), o => new AcceptedAssignment(new AssignmentStamp(new Epoch(o.Epoch), o.Generation), new StopPolicy(o.Signal, o.GraceMs), o.HomeMade, InheritedLeaseOf(o))
                     {
-                        HasFormerUsers = o.HasFormerUsers,
-                        Known = o.Known?.ToImmutableSortedDictionary(StringComparer.Ordinal) ?? Configuration.NoMarks,
+                        HasRemovedUsers = o.HasFormerUsers,
+                        NotifiedHashes = o.Known?.ToImmutableSortedDictionary(StringComparer.Ordinal) ?? Configuration.NoHashes,
                     }));
         }
         catch (JsonException damage)
@@ -44,10 +44,10 @@ internal sealed partial class MemoryFile(LocalStore store)
             memory.Through.Epoch.Value,
             memory.Through.Generation,
             memory.RunsBelow,
-            [.. memory.Obeyed.Select(o => new Item(o.Key.ToString(), o.Value.Mark.Epoch.Value, o.Value.Mark.Generation, o.Value.Stop.Signal, o.Value.Stop.GraceMs, o.Value.HomeMade, o.Value.Former?.EndBootMs ?? 0, o.Value.Former?.LongestMs ?? 0, o.Value.Known.Count > 0 ? o.Value.Known : null, o.Value.HasFormerUsers))]),
+            [.. memory.Accepted.Select(o => new Item(o.Key.ToString(), o.Value.Stamp.Epoch.Value, o.Value.Stamp.Generation, o.Value.Stop.Signal, o.Value.Stop.GraceMs, o.Value.HomeMade, o.Value.PreviousLease?.EndBootMs ?? 0, o.Value.PreviousLease?.MaxDurationMs ?? 0, o.Value.NotifiedHashes.Count > 0 ? o.Value.NotifiedHashes : null, o.Value.HasRemovedUsers))]),
         MemoryFormat.Default.Document));
 
-    private static FormerLease? FormerOf(Item item) => item.FormerLongestMs > 0 ? new FormerLease(item.FormerEndBootMs, item.FormerLongestMs) : null;
+    private static InheritedLease? InheritedLeaseOf(Item item) => item.FormerLongestMs > 0 ? new InheritedLease(item.FormerEndBootMs, item.FormerLongestMs) : null;
 
     private static InstanceId Parse(string text) => InstanceId.TryParseWithPart(text, out var id) ? id : default;
 

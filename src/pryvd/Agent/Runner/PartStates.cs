@@ -13,32 +13,32 @@ internal static class PartStates
 {
     private const int SecondMs = 1000;
 
-    public static ReadPartsReply Of(AgentParts parts, IReadOnlyList<InstanceFacts> all)
+    public static ReadPartsReply ToProto(AgentContext context, IReadOnlyList<InstanceRuntime> all)
     {
         var files = new ProcFile();
         var groups = new ControlGroups(files);
-        var apart = all.Where(facts => facts.Current is not null && facts.Order!.Spec.Driver != Driver.Process).ToDictionary(facts => facts.Instance, facts => groups.Read(facts.Current!.Pid));
-        var heads = all.Where(facts => facts.Current is { Pid: > 0 } && apart.GetValueOrDefault(facts.Instance) is null).Select(facts => facts.Current!.Pid).ToHashSet();
-        var families = new ProcessFamilies(files).Read(heads);
+        var cgroupUsage = all.Where(runtime => runtime.Current is not null && runtime.Assignment!.Spec.Driver != Driver.Process).ToDictionary(runtime => runtime.Instance, runtime => groups.Read(runtime.Current!.Pid));
+        var rootPids = all.Where(runtime => runtime.Current is { Pid: > 0 } && cgroupUsage.GetValueOrDefault(runtime.Instance) is null).Select(runtime => runtime.Current!.Pid).ToHashSet();
+        var treeUsage = new ProcessTreeMeter(files).Read(rootPids);
 
         // Rounded to seconds, because the two clocks are not read at the same instant and repeated queries should return the same
         // time.
-        var bootedMs = (parts.Session.Parts.Clock.GetUtcNow().ToUnixTimeMilliseconds() - BootClock.NowMs()) / SecondMs * SecondMs;
-        return new ReadPartsReply { Parts = { all.Select(facts => Of(facts, bootedMs, apart.GetValueOrDefault(facts.Instance) ?? (facts.Current is { } run && families.TryGetValue(run.Pid, out var usage) ? (Usage?)usage : null))) } };
+        var bootedMs = (context.Session.Context.Clock.GetUtcNow().ToUnixTimeMilliseconds() - BootClock.NowMs()) / SecondMs * SecondMs;
+        return new ReadPartsReply { Parts = { all.Select(runtime => ToProto(runtime, bootedMs, cgroupUsage.GetValueOrDefault(runtime.Instance) ?? (runtime.Current is { } run && treeUsage.TryGetValue(run.Pid, out var usage) ? (Usage?)usage : null))) } };
     }
 
-    private static Part Of(InstanceFacts facts, long bootedMs, Usage? usage)
+    private static Part ToProto(InstanceRuntime runtime, long bootedMs, Usage? usage)
     {
-        var sinceBootMs = facts.Current?.StartedBootMs ?? facts.LastEnd?.End?.EndedBootMs ?? 0;
+        var sinceBootMs = runtime.Current?.StartedBootMs ?? runtime.LastEnd?.End?.EndedBootMs ?? 0;
         return new Part
         {
-            Id = facts.Instance.ToString(),
-            State = facts.Status?.Note == StatusNote.Done ? StatusNote.Done.Word() : (facts.Status?.State ?? InstanceState.Pending).Word(),
-            Detail = facts.Status?.Detail ?? "",
+            Id = runtime.Instance.ToString(),
+            State = runtime.Status?.Note == StatusReason.Done ? StatusReason.Done.Word() : (runtime.Status?.State ?? InstanceState.Pending).Word(),
+            Detail = runtime.Status?.Detail ?? "",
             SinceMs = sinceBootMs > 0 ? bootedMs + sinceBootMs : 0,
-            Restarts = facts.Crashes.Failures,
+            Restarts = runtime.Crashes.Failures,
             Memory = usage is { Memory: var bytes } && double.IsFinite(bytes) ? (long)bytes : 0,
-            Run = facts.Current?.Run ?? facts.LastEnd?.Run ?? 0,
+            Run = runtime.Current?.Run ?? runtime.LastEnd?.Run ?? 0,
         };
     }
 }

@@ -12,8 +12,8 @@ namespace Pryvd.Agent.Traffic;
 /// <param name="Time">When the request finished, in seconds since 1970, or 0 if unknown.</param>
 internal readonly record struct AccessLine(string Host, string Upstream, int Status, long Bytes, double Seconds, double Time)
 {
-    private const double MostBytes = 1L << 50;
-    private const double MostSeconds = 1_000_000;
+    private const double MaxBytes = 1L << 50;
+    private const double MaxSeconds = 1_000_000;
 
     /// <summary>Returns null unless the line is a JSON object with a status.</summary>
     public static AccessLine? Parse(ReadOnlySpan<byte> json)
@@ -23,7 +23,7 @@ internal readonly record struct AccessLine(string Host, string Upstream, int Sta
         {
             return reader.Read() && reader.TokenType == JsonTokenType.StartObject && Fields(ref reader) is { Status: > 0 } line ? line : null;
         }
-        catch (Exception broken) when (broken is JsonException or InvalidOperationException)
+        catch (Exception failure) when (failure is JsonException or InvalidOperationException)
         {
             // InvalidOperationException is thrown for text that is not UTF-8.
             return null;
@@ -49,11 +49,11 @@ internal readonly record struct AccessLine(string Host, string Upstream, int Sta
             }
             else if (reader.ValueTextEquals("bytes"u8))
             {
-                line = line with { Bytes = (long)Number(ref reader, MostBytes) };
+                line = line with { Bytes = (long)Number(ref reader, MaxBytes) };
             }
             else if (reader.ValueTextEquals("seconds"u8))
             {
-                line = line with { Seconds = Number(ref reader, MostSeconds) };
+                line = line with { Seconds = Number(ref reader, MaxSeconds) };
             }
             else if (reader.ValueTextEquals("time"u8))
             {
@@ -81,7 +81,7 @@ internal readonly record struct AccessLine(string Host, string Upstream, int Sta
     }
 
     /// <summary>Some proxies write numbers as strings.</summary>
-    private static double Number(ref Utf8JsonReader reader, double most)
+    private static double Number(ref Utf8JsonReader reader, double max)
     {
         reader.Read();
         var number = 0.0;
@@ -92,6 +92,6 @@ internal readonly record struct AccessLine(string Host, string Upstream, int Sta
             _ => false,
         };
         reader.Skip();
-        return isNumber && double.IsFinite(number) && number > 0 ? Math.Min(number, most) : 0;
+        return isNumber && double.IsFinite(number) && number > 0 ? Math.Min(number, max) : 0;
     }
 }

@@ -20,61 +20,61 @@ internal sealed class ServedCertificates
     /// <summary>
     /// Warn only when less than a fifth of the certificate's lifetime remains. Automatic renewal happens before that.
     /// </summary>
-    private const int LastPart = 5;
-    private static readonly TimeSpan Soon = TimeSpan.FromDays(21);
+    private const int LifetimeDivisor = 5;
+    private static readonly TimeSpan WarningPeriod = TimeSpan.FromDays(21);
 
     private const string Port = "https";
-    private const int UsualPort = 443;
-    private const int MostHosts = 1_000;
+    private const int DefaultHttpsPort = 443;
+    private const int MaxHosts = 1_000;
 
-    private static readonly TimeSpan Pace = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    private volatile IReadOnlyList<NodeWarning> _ending = [];
+    private volatile IReadOnlyList<NodeWarning> _expiring = [];
 
     /// <summary>Certificates that expire soon or have expired.</summary>
-    public IReadOnlyList<NodeWarning> Ending => _ending;
+    public IReadOnlyList<NodeWarning> Expiring => _expiring;
 
-    public PeriodicTask Periodic(AgentParts parts, Task ended) => new("the check of HTTPS certificates", Pace, _ => CheckProxiesAsync(parts, ended));
+    public PeriodicTask Periodic(AgentContext context, Task ended) => new("the check of HTTPS certificates", Interval, _ => CheckProxiesAsync(context, ended));
 
-    private async Task CheckProxiesAsync(AgentParts parts, Task ended)
+    private async Task CheckProxiesAsync(AgentContext context, Task ended)
     {
-        var state = parts.Session.Store.Read().State;
+        var state = context.Session.Store.Read().State;
         var found = new List<NodeWarning>();
-        foreach (var proxy in state.Running.Assignments.On(new NodeId(parts.Session.NodeId)).Where(held => held.Spec.Traffic.Length > 0 && state.Running.IsServing(held)))
+        foreach (var proxy in state.Running.Assignments.On(new NodeId(context.Session.NodeId)).Where(assignment => assignment.Spec.Traffic.Length > 0 && state.Running.IsServing(assignment)))
         {
-            if (proxy.Ports.FirstOrDefault(port => port.Key == Port || port.Value == UsualPort) is { Key: { } name } port)
+            if (proxy.Ports.FirstOrDefault(port => port.Key == Port || port.Value == DefaultHttpsPort) is { Key: { } name } port)
             {
-                var target = new ProbeTarget(() => parts.Self.Bind, proxy.Ports, new Dictionary<string, string>(), "/", "", null) { Published = [.. proxy.Spec.Ports.Where(item => item.Inside is not null)] };
-                found.AddRange(await LookAsync(target.AddressOf(name), port.Value, RouteTable.Of(state).Select(route => route.Host).Take(MostHosts), parts.Session.Time.Now, ended));
+                var target = new ProbeTarget(() => context.Self.Bind, proxy.Ports, new Dictionary<string, string>(), "/", "", null) { Published = [.. proxy.Spec.Ports.Where(item => item.Inside is not null)] };
+                found.AddRange(await CheckAsync(target.AddressOf(name), port.Value, RouteTable.Build(state).Select(route => route.Host).Take(MaxHosts), context.Session.Time.Now, ended));
             }
         }
 
-        _ending = [.. found.Distinct()];
+        _expiring = [.. found.Distinct()];
     }
 
     /// <summary>
     /// Probes a proxy once per distinct certificate. A certificate that does not match the host name is ignored, because the name
     /// may not point here yet.
     /// </summary>
-    internal static async Task<IReadOnlyList<NodeWarning>> LookAsync(string address, int port, IEnumerable<string> hosts, DateTimeOffset now, Task ended)
+    internal static async Task<IReadOnlyList<NodeWarning>> CheckAsync(string address, int port, IEnumerable<string> hosts, DateTimeOffset now, Task ended)
     {
-        var (found, seen, judged) = (new List<NodeWarning>(), new List<X509Certificate2>(), new HashSet<X509Certificate2>());
+        var (found, certificates, evaluated) = (new List<NodeWarning>(), new List<X509Certificate2>(), new HashSet<X509Certificate2>());
         foreach (var host in hosts.TakeWhile(_ => !ended.IsCompleted))
         {
             var name = HostPattern.Example(host);
-            if (!seen.Exists(known => IsFor(known, name)) && await ShownAsync(address, port, name) is { } shown)
+            if (!certificates.Exists(known => IsFor(known, name)) && await FetchCertificateAsync(address, port, name) is { } served)
             {
-                seen.Add(shown);
+                certificates.Add(served);
             }
 
-            if (seen.Find(known => IsFor(known, name)) is { } own && judged.Add(own) && IsLate(own, now))
+            if (certificates.Find(known => IsFor(known, name)) is { } own && evaluated.Add(own) && IsExpiring(own, now))
             {
-                found.Add(new NodeWarning(NodeWarningKind.HttpsCertificateExpiring, HostPattern.Served(host), new DateTimeOffset(own.NotAfter).ToUnixTimeMilliseconds()));
+                found.Add(new NodeWarning(NodeWarningKind.HttpsCertificateExpiring, HostPattern.ToWildcard(host), new DateTimeOffset(own.NotAfter).ToUnixTimeMilliseconds()));
             }
         }
 
-        seen.ForEach(known => known.Dispose());
+        certificates.ForEach(known => known.Dispose());
         return found;
     }
 
@@ -91,22 +91,22 @@ internal sealed class ServedCertificates
         }
     }
 
-    private static bool IsLate(X509Certificate2 certificate, DateTimeOffset now) =>
-        certificate.NotAfter - now is var left && left < Soon && left < (certificate.NotAfter - certificate.NotBefore) / LastPart;
+    private static bool IsExpiring(X509Certificate2 certificate, DateTimeOffset now) =>
+        certificate.NotAfter - now is var remaining && remaining < WarningPeriod && remaining < (certificate.NotAfter - certificate.NotBefore) / LifetimeDivisor;
 
     /// <summary>Returns null if the TLS handshake fails or yields no certificate.</summary>
-    private static async Task<X509Certificate2?> ShownAsync(string address, int port, string name)
+    private static async Task<X509Certificate2?> FetchCertificateAsync(string address, int port, string name)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Timeout);
         using var client = new TcpClient();
         try
         {
-            await client.ConnectAsync(address, port, patience.Token);
+            await client.ConnectAsync(address, port, timeout.Token);
             await using var secure = new SslStream(client.GetStream());
 
             // The certificate is not validated, because only its expiry matters here.
-            await secure.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = name, RemoteCertificateValidationCallback = (_, _, _, _) => true }, patience.Token);
-            return secure.RemoteCertificate is { } shown ? X509CertificateLoader.LoadCertificate(shown.GetRawCertData()) : null;
+            await secure.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = name, RemoteCertificateValidationCallback = (_, _, _, _) => true }, timeout.Token);
+            return secure.RemoteCertificate is { } served ? X509CertificateLoader.LoadCertificate(served.GetRawCertData()) : null;
         }
         catch (Exception failure) when (failure is SocketException or IOException or AuthenticationException or CryptographicException or ArgumentException or InvalidOperationException or OperationCanceledException)
         {

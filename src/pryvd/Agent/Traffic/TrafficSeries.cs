@@ -3,63 +3,63 @@ using Pryv.V1;
 namespace Pryvd.Agent.Traffic;
 
 /// <summary>The counters of one series: totals since the daemon started, and the last minute in ten-second slices.</summary>
-/// <param name="begun">When the series was first seen. All times are from the same monotonic clock.</param>
-internal sealed class TrafficSeries(TimeSpan begun)
+/// <param name="firstSeen">When the series was first seen. All times are from the same monotonic clock.</param>
+internal sealed class TrafficSeries(TimeSpan firstSeen)
 {
     public static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
 
     private const int Slices = 6;
-    private const int FirstError = 500;
+    private const int FirstErrorStatus = 500;
     private static readonly TimeSpan Slice = Window / Slices;
 
-    private readonly Part[] _parts = [.. Enumerable.Range(0, Slices).Select(_ => new Part())];
-    private readonly Part _all = new();
+    private readonly Bucket[] _buckets = [.. Enumerable.Range(0, Slices).Select(_ => new Bucket())];
+    private readonly Bucket _total = new();
 
     /// <summary>Counts one request.</summary>
     /// <param name="now">Null for an old request, which is only added to the totals.</param>
     public void Add(AccessLine line, TimeSpan? now)
     {
-        _all.Add(line);
+        _total.Add(line);
         if (now is { } time)
         {
             var number = (long)(time / Slice);
-            var part = _parts[number % Slices];
-            if (part.Number != number)
+            var bucket = _buckets[number % Slices];
+            if (bucket.Number != number)
             {
-                _parts[number % Slices] = part = new Part { Number = number };
+                _buckets[number % Slices] = bucket = new Bucket { Number = number };
             }
 
-            part.Add(line);
+            bucket.Add(line);
         }
     }
 
-    /// <summary>Returns the latency histograms of the last minute (see <see cref="Durations"/>).</summary>
-    public IEnumerable<int[]> Times(TimeSpan now) => _parts.Where(part => part.Number > (long)(now / Slice) - Slices).Select(part => part.Times);
+    /// <summary>Returns the latency histograms of the last minute (see <see cref="LatencyHistogram"/>).</summary>
+    public IEnumerable<int[]> Times(TimeSpan now) => _buckets.Where(bucket => bucket.Number > (long)(now / Slice) - Slices).Select(bucket => bucket.Times);
 
-    public HostTraffic Read(TrafficBook.Key key, TimeSpan now)
+    public HostTraffic Read(TrafficStats.Key key, TimeSpan now)
     {
         var number = (long)(now / Slice);
-        var recent = _parts.Where(part => part.Number > number - Slices).ToList();
-        var since = TimeSpan.FromTicks(Math.Max(begun.Ticks, Slice.Ticks * Math.Max(0, number - Slices + 1)));
+        var recent = _buckets.Where(bucket => bucket.Number > number - Slices).ToList();
+        var since = TimeSpan.FromTicks(Math.Max(firstSeen.Ticks, Slice.Ticks * Math.Max(0, number - Slices + 1)));
         var seconds = Math.Max(1, (now - since).TotalSeconds);
         return new HostTraffic
         {
             Proxy = key.Proxy,
             Host = key.Host,
             Instance = key.Instance,
-            Requests = _all.Requests,
-            Errors = _all.Errors,
-            Bytes = _all.Bytes,
-            RequestRate = recent.Sum(part => part.Requests) / seconds,
-            ErrorRate = recent.Sum(part => part.Errors) / seconds,
-            ByteRate = recent.Sum(part => part.Bytes) / seconds,
-            MedianSeconds = Durations.Share(recent.Select(part => part.Times), 0.5),
-            LateSeconds = Durations.Share(recent.Select(part => part.Times), 0.95),
-            SlowSeconds = Durations.Share(recent.Select(part => part.Times), 0.99),
+            Requests = _total.Requests,
+            Errors = _total.Errors,
+            Bytes = _total.Bytes,
+            RequestRate = recent.Sum(bucket => bucket.Requests) / seconds,
+            ErrorRate = recent.Sum(bucket => bucket.Errors) / seconds,
+            ByteRate = recent.Sum(bucket => bucket.Bytes) / seconds,
+            MedianSeconds = LatencyHistogram.Quantile(recent.Select(bucket => bucket.Times), 0.5),
+            LateSeconds = LatencyHistogram.Quantile(recent.Select(bucket => bucket.Times), 0.95),
+            SlowSeconds = LatencyHistogram.Quantile(recent.Select(bucket => bucket.Times), 0.99),
         };
     }
 
-    private sealed class Part
+    private sealed class Bucket
     {
         public long Number { get; init; } = long.MinValue;
 
@@ -69,14 +69,14 @@ internal sealed class TrafficSeries(TimeSpan begun)
 
         public long Bytes { get; private set; }
 
-        public int[] Times { get; } = new int[Durations.Steps];
+        public int[] Times { get; } = new int[LatencyHistogram.BucketCount];
 
         public void Add(AccessLine line)
         {
             Requests++;
-            Errors += line.Status >= FirstError ? 1 : 0;
+            Errors += line.Status >= FirstErrorStatus ? 1 : 0;
             Bytes += line.Bytes;
-            Times[Durations.StepOf(line.Seconds)]++;
+            Times[LatencyHistogram.BucketOf(line.Seconds)]++;
         }
     }
 }

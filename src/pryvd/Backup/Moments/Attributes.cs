@@ -7,27 +7,27 @@ namespace Pryvd.Backup.Moments;
 /// <summary>Copies the owner, mode, timestamps and extended attributes, such as ACLs, between open files or folders.</summary>
 internal static class Attributes
 {
-    private const int MostBytes = 64 << 10;
+    private const int MaxAttributeBytes = 64 << 10;
     private const uint PermissionBits = 0xfff;
 
     /// <exception cref="IOException">An attribute could not be set.</exception>
-    public static void Copy(SafeFileHandle from, SafeFileHandle to, DiskEntry seen)
+    public static void Copy(SafeFileHandle from, SafeFileHandle to, DiskEntry stat)
     {
         // Change the owner first, because that clears some mode bits and extended attributes.
-        Require(DiskCalls.ChangeOwner(to, seen.User, seen.Group));
-        Require(DiskCalls.ChangeMode(to, seen.Mode & PermissionBits));
-        CopyFurther(from, to);
-        Require(DiskCalls.SetTimes(to, seen.Times));
+        Require(DiskCalls.ChangeOwner(to, stat.User, stat.Group));
+        Require(DiskCalls.ChangeMode(to, stat.Mode & PermissionBits));
+        CopyExtended(from, to);
+        Require(DiskCalls.SetTimes(to, stat.Times));
     }
 
-    private static void CopyFurther(SafeFileHandle from, SafeFileHandle to)
+    private static void CopyExtended(SafeFileHandle from, SafeFileHandle to)
     {
         if (DiskCalls.ListAttributes(from, [], 0) <= 0)
         {
             return;
         }
 
-        var (names, value) = (new byte[MostBytes], new byte[MostBytes]);
+        var (names, value) = (new byte[MaxAttributeBytes], new byte[MaxAttributeBytes]);
         var length = DiskCalls.ListAttributes(from, names, names.Length);
         foreach (var name in Encoding.Latin1.GetString(names, 0, (int)Math.Max(0, length)).Split('\0', StringSplitOptions.RemoveEmptyEntries))
         {

@@ -15,7 +15,7 @@ internal static class DiskCalls
     public static extern SafeFileHandle Open(SafeFileHandle folder, byte[] name, int flags, uint mode);
 
     [DllImport(Library, EntryPoint = "statx", SetLastError = true)]
-    public static extern int Describe(SafeFileHandle folder, byte[] name, int flags, uint mask, [Out] byte[] record);
+    public static extern int Stat(SafeFileHandle folder, byte[] name, int flags, uint mask, [Out] byte[] record);
 
     [DllImport(Library, EntryPoint = "mkdirat", SetLastError = true)]
     public static extern int MakeFolder(SafeFileHandle folder, byte[] name, uint mode);
@@ -65,12 +65,12 @@ internal static class DiskCalls
     public static extern int SetAttribute(SafeFileHandle file, byte[] name, byte[] value, nint size, int flags);
 
     [DllImport(Library, EntryPoint = "fdopendir", SetLastError = true)]
-    public static extern nint BeginList(int folder);
+    public static extern nint OpenDir(int folder);
 
     /// <summary>Returns a pointer to the next struct dirent, or zero at the end.</summary>
     [DllImport(Library, EntryPoint = "readdir", SetLastError = true)]
-    public static extern nint NextEntry(nint list);
+    public static extern nint ReadDir(nint list);
 
     [DllImport(Library, EntryPoint = "closedir", SetLastError = true)]
-    public static extern int EndList(nint list);
+    public static extern int CloseDir(nint list);
 }

@@ -9,10 +9,10 @@ namespace Pryvd.Backup.Moments;
 internal sealed record DiskEntry(ulong Inode, uint Device, uint Mode, uint User, uint Group, uint Links, long Length, long Bytes, long Changed, long Written)
 {
     public const int RecordBytes = 256;
-    public const uint BasicFacts = 0x7ff;
+    public const uint BasicStatsMask = 0x7ff;
 
     private const long NanosPerSecond = 1_000_000_000;
-    private const int BytesOfBlock = 512;
+    private const int BytesPerBlock = 512;
     private const uint KindBits = 0xf000;
 
     public bool IsFolder => (Mode & KindBits) == 0x4000;
@@ -21,7 +21,7 @@ internal sealed record DiskEntry(ulong Inode, uint Device, uint Mode, uint User,
 
     public bool IsLink => (Mode & KindBits) == 0xa000;
 
-    public bool IsOfSame(DiskEntry other) => (Inode, Device, Mode & KindBits) == (other.Inode, other.Device, other.Mode & KindBits);
+    public bool IsSameInode(DiskEntry other) => (Inode, Device, Mode & KindBits) == (other.Inode, other.Device, other.Mode & KindBits);
 
     /// <summary>The mtime in the format of <see cref="DiskCalls.SetTimes"/>, used as both access and modification time.</summary>
     public long[] Times => [Written / NanosPerSecond, Written % NanosPerSecond, Written / NanosPerSecond, Written % NanosPerSecond];
@@ -35,7 +35,7 @@ internal sealed record DiskEntry(ulong Inode, uint Device, uint Mode, uint User,
         MemoryMarshal.Read<uint>(record[24..]),
         MemoryMarshal.Read<uint>(record[16..]),
         MemoryMarshal.Read<long>(record[40..]),
-        MemoryMarshal.Read<long>(record[48..]) * BytesOfBlock,
+        MemoryMarshal.Read<long>(record[48..]) * BytesPerBlock,
         TimeAt(record[96..]),
         TimeAt(record[112..]));
 

@@ -18,7 +18,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     /// <summary>
     /// Files unchanged for this long are hard-linked. A database writes to its active files more often than this.
     /// </summary>
-    private static readonly TimeSpan Rest = TimeSpan.FromDays(7);
+    private static readonly TimeSpan ColdAge = TimeSpan.FromDays(7);
 
     /// <summary>
     /// Disk space reserved for the node's log and state. On a large disk, a tenth is reserved for the workloads instead.
@@ -26,60 +26,60 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     private const long SpareBytes = 256L << 20;
 
     /// <summary>Estimated memory use per tracked file.</summary>
-    private const int BytesOfEntry = 600;
+    private const int BytesPerEntry = 600;
 
     private const long NanosPerMilli = 1_000_000;
 
     /// <summary>The kernel's clock for file timestamps lags slightly.</summary>
     private const long MarginMs = 100;
 
-    private readonly long _restedSince = (now - Rest).ToUnixTimeMilliseconds() * NanosPerMilli;
+    private readonly long _coldBefore = (now - ColdAge).ToUnixTimeMilliseconds() * NanosPerMilli;
     private readonly long _readAt = readAt?.ToUnixTimeMilliseconds() * NanosPerMilli ?? long.MaxValue;
-    private readonly Known _root = new() { Inside = [] };
+    private readonly CopyEntry _root = new() { Children = [] };
 
     // Copied files by device and inode, so that hard links in the source become hard links in the copy.
-    private readonly Dictionary<(uint Device, ulong Inode), (string Path, Known Known)> _several = [];
+    private readonly Dictionary<(uint Device, ulong Inode), (string Path, CopyEntry Known)> _byInode = [];
 
     // Changes before this time were flushed before the last pass read them, so any later write updates the ctime.
     private long _flushed;
-    private long _room;
+    private long _freeBytes;
 
     // Use at most a quarter of the memory, because the workloads need the rest.
-    private readonly long _mostEntries = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / BytesOfEntry;
+    private readonly long _maxEntries = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / BytesPerEntry;
     private long _entries;
 
     /// <summary>The <see cref="Identities"/> of the previous backup, which copied files must not have again.</summary>
     public IReadOnlySet<ulong> SavedIdentities { get; init; } = new HashSet<ulong>();
 
-    /// <param name="isStill">Whether writes are blocked. If not, the disk is flushed first, because writes to a memory-mapped
+    /// <param name="isFrozen">Whether writes are blocked. If not, the disk is flushed first, because writes to a memory-mapped
     /// file update its timestamps again only after a flush.</param>
     /// <param name="cancel">Aborts the update; the next call continues it.</param>
     /// <exception cref="IOException">A file cannot be copied, or there is not enough space.</exception>
-    public void Update(bool isStill, CancellationToken cancel)
+    public void Update(bool isFrozen, CancellationToken cancel)
     {
-        var began = (DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - MarginMs) * NanosPerMilli;
-        if (!isStill)
+        var started = (DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - MarginMs) * NanosPerMilli;
+        if (!isFrozen)
         {
             DurableFile.FlushAll(source);
         }
 
-        _several.Clear();
+        _byInode.Clear();
         _entries = 0;
         var disk = new DriveInfo(copy);
-        _room = disk.AvailableFreeSpace - Math.Max(SpareBytes, disk.TotalSize / 10);
+        _freeBytes = disk.AvailableFreeSpace - Math.Max(SpareBytes, disk.TotalSize / 10);
         using var from = DiskFolder.Open(source);
         using var to = DiskFolder.Open(copy);
-        new Round(this, to, cancel).Folder(from, to, _root, "");
-        _flushed = isStill ? _flushed : began;
+        new Pass(this, to, cancel).SyncFolder(from, to, _root, "");
+        _flushed = isFrozen ? _flushed : started;
     }
 
     /// <summary>
     /// Returns whether a hard-linked file was modified after the last update, which makes the copy inconsistent.
     /// </summary>
-    public bool HasLeak()
+    public bool HasModifiedLink()
     {
         using var root = DiskFolder.Open(copy);
-        return HasLeak(root, _root);
+        return HasModifiedLink(root, _root);
     }
 
     /// <summary>
@@ -94,9 +94,9 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         Add(_root, "");
         return (all, hasReused);
 
-        void Add(Known folder, string path)
+        void Add(CopyEntry folder, string path)
         {
-            foreach (var (name, entry) in folder.Inside)
+            foreach (var (name, entry) in folder.Children)
             {
                 if (entry.IsFolder)
                 {
@@ -104,7 +104,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
                     continue;
                 }
 
-                var identity = Identity(path + name, entry.Content is null ? entry.Seen.Inode : entry.CopyInode);
+                var identity = Identity(path + name, entry.Content is null ? entry.Stat.Inode : entry.CopyInode);
                 all.Add(identity);
                 hasReused |= entry.Content is not null && SavedIdentities.Contains(identity);
             }
@@ -113,15 +113,15 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
 
     private static ulong Identity(string path, ulong inode) => XxHash3.HashToUInt64(Encoding.Latin1.GetBytes(path), (long)inode);
 
-    private bool Rests(DiskEntry seen) => seen.Written < _restedSince;
+    private bool IsCold(DiskEntry stat) => stat.Written < _coldBefore;
 
-    private static bool HasLeak(DiskFolder folder, Known known)
+    private static bool HasModifiedLink(DiskFolder folder, CopyEntry known)
     {
-        foreach (var (name, entry) in known.Inside)
+        foreach (var (name, entry) in known.Children)
         {
             if (!entry.IsFolder)
             {
-                if (entry is { Content: null, Seen.IsFile: true } && IsOther(folder.Look(name), entry.Seen))
+                if (entry is { Content: null, Stat.IsFile: true } && IsModified(folder.Stat(name), entry.Stat))
                 {
                     return true;
                 }
@@ -129,8 +129,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
                 continue;
             }
 
-            using var inside = folder.Enter(name);
-            if (inside is null || HasLeak(inside, entry))
+            using var inside = folder.OpenFolder(name);
+            if (inside is null || HasModifiedLink(inside, entry))
             {
                 return true;
             }
@@ -143,18 +143,18 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     /// A new ctime with a different link count is not a modification: the source was only deleted, and the copy keeps the
     /// content.
     /// </summary>
-    private static bool IsOther(DiskEntry? now, DiskEntry seen) => now is null || now.Written != seen.Written || (now.Changed != seen.Changed && now.Links == seen.Links);
+    private static bool IsModified(DiskEntry? now, DiskEntry stat) => now is null || now.Written != stat.Written || (now.Changed != stat.Changed && now.Links == stat.Links);
 
     /// <summary>One file or folder in the copy.</summary>
-    private sealed class Known
+    private sealed class CopyEntry
     {
-        private static readonly Dictionary<string, Known> Nothing = [];
+        private static readonly Dictionary<string, CopyEntry> Nothing = [];
 
-        public DiskEntry Seen { get; set; } = null!;
+        public DiskEntry Stat { get; set; } = null!;
 
-        public Dictionary<string, Known> Inside { get; init; } = Nothing;
+        public Dictionary<string, CopyEntry> Children { get; init; } = Nothing;
 
-        public bool IsFolder => Inside != Nothing;
+        public bool IsFolder => Children != Nothing;
 
         /// <summary>Null if the entry is a hard link to the source.</summary>
         public CopiedContent? Content { get; init; }
@@ -163,80 +163,80 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         public ulong CopyInode { get; init; }
     }
 
-    private sealed class Round(TreeCopy tree, DiskFolder root, CancellationToken cancel)
+    private sealed class Pass(TreeCopy tree, DiskFolder root, CancellationToken cancel)
     {
-        public void Folder(DiskFolder from, DiskFolder to, Known known, string path)
+        public void SyncFolder(DiskFolder from, DiskFolder to, CopyEntry known, string path)
         {
             var names = from.Names();
-            foreach (var gone in known.Inside.Keys.Except(names).ToList())
+            foreach (var deleted in known.Children.Keys.Except(names).ToList())
             {
-                Remove(to, known, gone);
+                Remove(to, known, deleted);
             }
 
             foreach (var name in names)
             {
                 cancel.ThrowIfCancellationRequested();
-                if (++tree._entries > tree._mostEntries)
+                if (++tree._entries > tree._maxEntries)
                 {
-                    throw new IOException($"it has more than {tree._mostEntries} files, and this machine has too little memory for a copy of so many");
+                    throw new IOException($"it has more than {tree._maxEntries} files, and this machine has too little memory for a copy of so many");
                 }
 
-                if (from.Look(name) is not { } seen || !(seen.IsFolder ? Inner(from, to, known, name, path) : File(from, to, known, name, seen, path)))
+                if (from.Stat(name) is not { } stat || !(stat.IsFolder ? SyncSubfolder(from, to, known, name, path) : SyncFile(from, to, known, name, stat, path)))
                 {
                     Remove(to, known, name);
                 }
             }
 
-            Attributes.Copy(from.Handle, to.Handle, DiskFolder.LookAt(from.Handle));
+            Attributes.Copy(from.Handle, to.Handle, DiskFolder.StatHandle(from.Handle));
         }
 
         /// <returns>False if the source folder no longer exists.</returns>
-        private bool Inner(DiskFolder from, DiskFolder to, Known known, string name, string path)
+        private bool SyncSubfolder(DiskFolder from, DiskFolder to, CopyEntry known, string name, string path)
         {
-            if (known.Inside.GetValueOrDefault(name) is not { IsFolder: true } inner)
+            if (known.Children.GetValueOrDefault(name) is not { IsFolder: true } inner)
             {
                 Remove(to, known, name);
                 to.MakeFolder(name);
-                known.Inside[name] = inner = new Known { Inside = [] };
+                known.Children[name] = inner = new CopyEntry { Children = [] };
             }
 
-            using var inside = from.Enter(name);
-            using var copied = to.Enter(name);
-            if (inside is null || !DiskFolder.LookAt(inside.Handle).IsFolder)
+            using var inside = from.OpenFolder(name);
+            using var copied = to.OpenFolder(name);
+            if (inside is null || !DiskFolder.StatHandle(inside.Handle).IsFolder)
             {
                 return false;
             }
 
-            Folder(inside, copied!, inner, $"{path}{name}/");
+            SyncFolder(inside, copied!, inner, $"{path}{name}/");
             return true;
         }
 
         /// <returns>False if the source file no longer exists.</returns>
-        private bool File(DiskFolder from, DiskFolder to, Known known, string name, DiskEntry seen, string path)
+        private bool SyncFile(DiskFolder from, DiskFolder to, CopyEntry known, string name, DiskEntry stat, string path)
         {
-            var former = known.Inside.GetValueOrDefault(name);
-            var inode = (seen.Device, seen.Inode);
-            if (seen.Links > 1 && tree._several.TryGetValue(inode, out var first) && (former == first.Known || IsNamed(first, to, known, name)))
+            var previous = known.Children.GetValueOrDefault(name);
+            var inode = (stat.Device, stat.Inode);
+            if (stat.Links > 1 && tree._byInode.TryGetValue(inode, out var first) && (previous == first.Known || TryLinkToCopy(first, to, known, name)))
             {
                 return true;
             }
 
-            if (!IsSame(former, seen) && !(IsOwn(former, seen) ? Update(from, to, name, former!) : Make(from, to, known, name, seen, path)))
+            if (!IsSame(previous, stat) && !(IsCopied(previous, stat) ? Update(from, to, name, previous!) : Create(from, to, known, name, stat, path)))
             {
                 return false;
             }
 
-            tree._several[inode] = (path + name, known.Inside[name]);
+            tree._byInode[inode] = (path + name, known.Children[name]);
             return true;
         }
 
-        private bool IsSame(Known? former, DiskEntry seen) =>
-            former is { IsFolder: false } && former.Seen.IsOfSame(seen) && former.Seen.Changed == seen.Changed && (former.Content is null || seen.Changed < tree._flushed);
+        private bool IsSame(CopyEntry? previous, DiskEntry stat) =>
+            previous is { IsFolder: false } && previous.Stat.IsSameInode(stat) && previous.Stat.Changed == stat.Changed && (previous.Content is null || stat.Changed < tree._flushed);
 
-        private static bool IsOwn(Known? former, DiskEntry seen) => former is { Content: not null } && former.Seen.IsOfSame(seen);
+        private static bool IsCopied(CopyEntry? previous, DiskEntry stat) => previous is { Content: not null } && previous.Stat.IsSameInode(stat);
 
         /// <summary>Creates a hard link to a file that is already in the copy.</summary>
-        private bool IsNamed((string Path, Known Known) first, DiskFolder to, Known known, string name)
+        private bool TryLinkToCopy((string Path, CopyEntry Known) first, DiskFolder to, CopyEntry known, string name)
         {
             Remove(to, known, name);
             if (!root.TryLink(first.Path, to, name))
@@ -244,58 +244,58 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
                 return false;
             }
 
-            known.Inside[name] = first.Known;
+            known.Children[name] = first.Known;
             if (first.Known.Content is null)
             {
-                first.Known.Seen = to.Look(name)!;
+                first.Known.Stat = to.Stat(name)!;
             }
 
             return true;
         }
 
         /// <returns>False if the source file no longer exists.</returns>
-        private bool Make(DiskFolder from, DiskFolder to, Known known, string name, DiskEntry seen, string path)
+        private bool Create(DiskFolder from, DiskFolder to, CopyEntry known, string name, DiskEntry stat, string path)
         {
-            var wasThere = known.Inside.GetValueOrDefault(name)?.Seen?.IsOfSame(seen) == true;
+            var wasThere = known.Children.GetValueOrDefault(name)?.Stat?.IsSameInode(stat) == true;
             Remove(to, known, name);
-            if ((!seen.IsFile || (!wasThere && tree.Rests(seen) && seen.Changed < tree._readAt)) && from.TryLink(name, to, name))
+            if ((!stat.IsFile || (!wasThere && tree.IsCold(stat) && stat.Changed < tree._readAt)) && from.TryLink(name, to, name))
             {
                 // The source may have been replaced in the meantime, so check the linked file again.
-                if (to.Look(name) is { } linked && (!linked.IsFile || tree.Rests(linked)))
+                if (to.Stat(name) is { } linked && (!linked.IsFile || tree.IsCold(linked)))
                 {
-                    known.Inside[name] = new Known { Seen = linked };
+                    known.Children[name] = new CopyEntry { Stat = linked };
                     return true;
                 }
 
                 to.Remove(name, isFolder: false);
             }
 
-            if (seen.IsFile)
+            if (stat.IsFile)
             {
-                known.Inside[name] = new Known { Seen = seen, Content = new CopiedContent(), CopyInode = Create(to, name, path) };
-                return Update(from, to, name, known.Inside[name]);
+                known.Children[name] = new CopyEntry { Stat = stat, Content = new CopiedContent(), CopyInode = Create(to, name, path) };
+                return Update(from, to, name, known.Children[name]);
             }
 
-            to.MakeLike(name, from, seen);
-            known.Inside[name] = new Known { Seen = seen };
+            to.MakeLike(name, from, stat);
+            known.Children[name] = new CopyEntry { Stat = stat };
             return true;
         }
 
         /// <returns>False if the source file no longer exists.</returns>
-        private bool Update(DiskFolder from, DiskFolder to, string name, Known known)
+        private bool Update(DiskFolder from, DiskFolder to, string name, CopyEntry known)
         {
             using var file = from.Read(name);
-            if (file is null || DiskFolder.LookAt(file) is not { IsFile: true } seen)
+            if (file is null || DiskFolder.StatHandle(file) is not { IsFile: true } stat)
             {
                 return false;
             }
 
             // The file counts as changed until it has been copied completely.
-            known.Seen = seen with { Changed = 0 };
+            known.Stat = stat with { Changed = 0 };
             using var target = to.Write(name, isNew: false);
-            known.Content!.Update(file, target, seen, Reserve, cancel);
-            Attributes.Copy(file, target, seen);
-            known.Seen = seen;
+            known.Content!.Update(file, target, stat, Reserve, cancel);
+            Attributes.Copy(file, target, stat);
+            known.Stat = stat;
             return true;
         }
 
@@ -303,7 +303,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         private ulong Create(DiskFolder to, string name, string path)
         {
             using var first = to.Write(name, isNew: true);
-            var inode = DiskFolder.LookAt(first).Inode;
+            var inode = DiskFolder.StatHandle(first).Inode;
             if (!tree.SavedIdentities.Contains(Identity(path + name, inode)))
             {
                 return inode;
@@ -312,29 +312,29 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
             // The first file is still open, so its inode cannot be reused.
             to.Remove(name, isFolder: false);
             using var second = to.Write(name, isNew: true);
-            return DiskFolder.LookAt(second).Inode;
+            return DiskFolder.StatHandle(second).Inode;
         }
 
         private void Reserve(long bytes)
         {
-            tree._room -= bytes;
-            if (tree._room < 0)
+            tree._freeBytes -= bytes;
+            if (tree._freeBytes < 0)
             {
-                throw new IOException($"there is not enough space on its disk to copy the recently written files; {Quantities.Show(-tree._room)} more are needed");
+                throw new IOException($"there is not enough space on its disk to copy the recently written files; {Quantities.FormatApproximateSize(-tree._freeBytes)} more are needed");
             }
         }
 
-        private static void Remove(DiskFolder folder, Known known, string name)
+        private static void Remove(DiskFolder folder, CopyEntry known, string name)
         {
-            if (!known.Inside.Remove(name, out var entry))
+            if (!known.Children.Remove(name, out var entry))
             {
                 return;
             }
 
             if (entry.IsFolder)
             {
-                using var inside = folder.Enter(name)!;
-                foreach (var inner in entry.Inside.Keys.ToList())
+                using var inside = folder.OpenFolder(name)!;
+                foreach (var inner in entry.Children.Keys.ToList())
                 {
                     Remove(inside, entry, inner);
                 }

@@ -9,30 +9,30 @@ namespace Pryvd.Cli.Calling;
 internal sealed class BackupChoice
 {
     /// <summary>A backup dated further in the future was created with a wrong clock, and ranks after all others.</summary>
-    private static readonly TimeSpan WrongFrom = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromHours(1);
 
     public Option<string> From { get; } = new("--from") { Description = "The backup with this id [default: the newest]", HelpName = "BACKUP" };
 
     public Option<string> At { get; } = new("--at") { Description = "The newest backup up to this time, such as '2026-05-01 12:00'", HelpName = "TIME" };
 
-    /// <summary>Returns the candidates for <see cref="Of"/>. A backup given by id may belong to another cluster.</summary>
-    public async Task<IReadOnlyList<SavedCopy>> AllAsync(Call call, BackupPlace place, IReadOnlyList<SavedCopy> copies) => call.Value(From) is null ? await place.OwnAsync(call, copies) : copies;
+    /// <summary>Returns the candidates for <see cref="Choose"/>. A backup given by id may belong to another cluster.</summary>
+    public async Task<IReadOnlyList<StoredBackup>> CandidatesAsync(Call call, BackupLocationOptions location, IReadOnlyList<StoredBackup> copies) => call.Value(From) is null ? await location.OwnAsync(call, copies) : copies;
 
     /// <exception cref="CliException">No backup matches, or backups of several clusters match.</exception>
-    public SavedCopy Of(Call call, IReadOnlyList<SavedCopy> copies, string subject)
+    public StoredBackup Choose(Call call, IReadOnlyList<StoredBackup> copies, string subject)
     {
         var (id, until) = (call.Value(From), Until(call));
-        var meant = copies.Where(copy => copy.Subject == subject && (id is null ? !copy.IsIncomplete : copy.Id.StartsWith(id, StringComparison.Ordinal)) && (until is null || copy.Time <= until)).ToList();
-        return meant.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal).Count() > 1
-            ? throw CliException.Usage($"Several clusters have backups of {subject} there: {string.Join(", ", meant.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal))}.", $"'pryvd backup list {subject}' shows them; take one by its id with --from")
-            : meant.OrderBy(copy => copy.Time > call.Terminal.Clock.GetUtcNow() + WrongFrom).FirstOrDefault() ?? throw new CliException(ExitCode.NotFound, $"There is no such backup of {subject}.", $"'pryvd backup list {subject}' shows the existing backups; use --from to select an incomplete one");
+        var matches = copies.Where(copy => copy.Subject == subject && (id is null ? !copy.IsIncomplete : copy.Id.StartsWith(id, StringComparison.Ordinal)) && (until is null || copy.Time <= until)).ToList();
+        return matches.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal).Count() > 1
+            ? throw CliException.Usage($"Several clusters have backups of {subject} there: {string.Join(", ", matches.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal))}.", $"'pryvd backup list {subject}' shows them; take one by its id with --from")
+            : matches.OrderBy(copy => copy.Time > call.Terminal.Clock.GetUtcNow() + MaxClockSkew).FirstOrDefault() ?? throw new CliException(ExitCode.NotFound, $"There is no such backup of {subject}.", $"'pryvd backup list {subject}' shows the existing backups; use --from to select an incomplete one");
     }
 
-    private DateTimeOffset? Until(Call call) => call.Value(At) is { } text ? Moment(call, text) : null;
+    private DateTimeOffset? Until(Call call) => call.Value(At) is { } text ? ParseTime(call, text) : null;
 
     /// <summary>Parses an absolute time, or a duration that means so long ago.</summary>
     /// <exception cref="CliException">The text is neither.</exception>
-    public static DateTimeOffset Moment(Call call, string text)
+    public static DateTimeOffset ParseTime(Call call, string text)
     {
         if (!int.TryParse(text, out _) && DurationText.TryParse(text, out var ago))
         {

@@ -15,27 +15,27 @@ internal sealed class Call : IDisposable
 
     private static readonly TimeSpan _defaultTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly Kit _kit;
+    private readonly GlobalOptions _globals;
     private readonly ParseResult _arguments;
     private readonly Lock _connecting = new();
     private Connection? _connection;
-    private TimeSpan _way;
+    private TimeSpan _connectDuration;
 
-    public Call(Kit kit, ParseResult arguments, CancellationToken stop)
+    public Call(GlobalOptions globals, ParseResult arguments, CancellationToken stop)
     {
-        _kit = kit;
+        _globals = globals;
         _arguments = arguments;
         Stop = stop;
     }
 
     public CancellationToken Stop { get; }
 
-    public Terminal Terminal => _kit.Terminal;
+    public Terminal Terminal => _globals.Terminal;
 
-    public CliParts? Parts => _kit.Parts;
+    public DaemonEntryPoints? EntryPoints => _globals.EntryPoints;
 
     /// <summary>Whether errors are also printed as JSON. Unlike <see cref="Output"/>, this accepts an invalid format, which may be the error.</summary>
-    public bool WantsJsonErrors => Text(_kit.Output, "PRYVD_OUTPUT") == "json";
+    public bool WantsJsonErrors => Text(_globals.Output, "PRYVD_OUTPUT") == "json";
 
     public Output Output => field ??= new Output(Terminal, IsJson);
 
@@ -49,9 +49,9 @@ internal sealed class Call : IDisposable
         {
             lock (_connecting)
             {
-                if (_connection is { IsCut: true } cut)
+                if (_connection is { IsTunnelClosed: true } broken)
                 {
-                    _connection = Again(cut);
+                    _connection = Reconnect(broken);
                 }
 
                 return _connection ??= Connect();
@@ -60,16 +60,16 @@ internal sealed class Call : IDisposable
     }
 
     /// <summary>The context from --context or PRYVD_CONTEXT, or null.</summary>
-    public string? ContextName => Text(_kit.Context, "PRYVD_CONTEXT");
+    public string? ContextName => Text(_globals.Context, "PRYVD_CONTEXT");
 
     /// <summary>The value of --timeout, or of PRYVD_TIMEOUT; null when neither is set.</summary>
-    public TimeSpan? Timeout => GivenTimeout ?? TimeoutOfEnvironment;
+    public TimeSpan? Timeout => ExplicitTimeout ?? TimeoutOfEnvironment;
 
     /// <summary>How long a command waits for the cluster to carry out a change.</summary>
     public TimeSpan LongTimeout => Timeout ?? DefaultLongTimeout;
 
     /// <summary>The value of --timeout, ignoring PRYVD_TIMEOUT.</summary>
-    public TimeSpan? GivenTimeout => Value(_kit.Timeout);
+    public TimeSpan? ExplicitTimeout => Value(_globals.Timeout);
 
     public T? Value<T>(Option<T> option) => _arguments.GetValue(option);
 
@@ -100,10 +100,10 @@ internal sealed class Call : IDisposable
     /// <summary>Makes a call without retries, for answers about this node's current state.</summary>
     public async Task<T> Once<T>(Func<CallOptions, AsyncUnaryCall<T>> call, TimeSpan? timeout = null)
     {
-        var patience = Patience(timeout ?? _defaultTimeout);
-        var deadline = Terminal.Clock.GetUtcNow() + patience;
-        using var under = call(new CallOptions(deadline: deadline.UtcDateTime, cancellationToken: Stop));
-        return await under;
+        var remaining = RemainingTimeout(timeout ?? _defaultTimeout);
+        var deadline = Terminal.Clock.GetUtcNow() + remaining;
+        using var pending = call(new CallOptions(deadline: deadline.UtcDateTime, cancellationToken: Stop));
+        return await pending;
     }
 
     /// <summary>Options for a stream, which has no deadline unless one was given.</summary>
@@ -115,17 +115,17 @@ internal sealed class Call : IDisposable
     /// </summary>
     public async Task<CliException> Explain(Exception e)
     {
-        var failure = _connection is null ? Failure.Of(e, Stop.IsCancellationRequested) : await Failure.Explain(e, _connection, Stop);
+        var failure = _connection is null ? Failure.FromException(e, Stop.IsCancellationRequested) : await Failure.Explain(e, _connection, Stop);
         if (failure is { ExitCode: ExitCode.NotFound, Hint: null } && e is RpcException && _connection is not null)
         {
-            return new CliException(failure.ExitCode, failure.Message, await NearNames.Hint(_connection, _arguments.CommandResult.Tokens.Concat(_arguments.CommandResult.Children.SelectMany(child => child.Tokens)).Select(token => token.Value), Stop));
+            return new CliException(failure.ExitCode, failure.Message, await NameSuggestions.Hint(_connection, _arguments.CommandResult.Tokens.Concat(_arguments.CommandResult.Children.SelectMany(child => child.Tokens)).Select(token => token.Value), Stop));
         }
 
         return failure is { ExitCode: ExitCode.WrongUsage, Hint: null } ? CliException.Usage(failure.Message, UsageError.SeeHelp(_arguments)) : failure;
     }
 
     /// <summary>Returns a copy of this call that ignores Ctrl-C, for work that must finish after an interrupt.</summary>
-    public Call Lasting() => new(_kit, _arguments, CancellationToken.None);
+    public Call Uncancellable() => new(_globals, _arguments, CancellationToken.None);
 
     public void Dispose() => _connection?.Dispose();
 
@@ -134,7 +134,7 @@ internal sealed class Call : IDisposable
     /// </summary>
     private Connection Connect()
     {
-        var socket = Value(_kit.Socket) ?? (Value(_kit.Context) is null ? Text(_kit.Socket, "PRYVD_SOCKET") : null);
+        var socket = Value(_globals.Socket) ?? (Value(_globals.Context) is null ? Text(_globals.Socket, "PRYVD_SOCKET") : null);
         if (socket is not null)
         {
             return new Connection(socket);
@@ -151,22 +151,22 @@ internal sealed class Call : IDisposable
         var connection = OperatingSystem.IsWindows()
             ? new Connection(SshPipe.Open(address, Terminal, Timeout, Stop), address.Host)
             : new Connection(SshTunnel.Open(address, Terminal, Timeout, Stop), address.Host);
-        _way = Terminal.Clock.GetElapsedTime(start);
+        _connectDuration = Terminal.Clock.GetElapsedTime(start);
         return connection;
     }
 
     /// <summary>Reports a failure to reconnect as an RPC failure, so that a watch keeps retrying.</summary>
-    private Connection Again(Connection cut)
+    private Connection Reconnect(Connection broken)
     {
         try
         {
             var connection = Connect();
-            cut.Dispose();
+            broken.Dispose();
             return connection;
         }
-        catch (CliException lost)
+        catch (CliException failure)
         {
-            throw new RpcException(new Status(StatusCode.Unavailable, lost.Message, lost));
+            throw new RpcException(new Status(StatusCode.Unavailable, failure.Message, failure));
         }
     }
 
@@ -174,13 +174,13 @@ internal sealed class Call : IDisposable
     /// Connects, then returns the time left for the call. Connecting counts against an explicit timeout but not against the
     /// default, because ssh can be slow.
     /// </summary>
-    private TimeSpan Patience(TimeSpan otherwise)
+    private TimeSpan RemainingTimeout(TimeSpan otherwise)
     {
         _ = Daemon;
-        return Timeout - _way ?? otherwise;
+        return Timeout - _connectDuration ?? otherwise;
     }
 
-    private bool IsJson => Text(_kit.Output, "PRYVD_OUTPUT") switch
+    private bool IsJson => Text(_globals.Output, "PRYVD_OUTPUT") switch
     {
         null or "table" => false,
         "json" => true,
@@ -197,5 +197,5 @@ internal sealed class Call : IDisposable
     private string? Text(Option<string?> option, string variable) =>
         Value(option) ?? (Terminal.Environment(variable) is { Length: > 0 } text ? text : null);
 
-    private Attempts NewAttempts() => new(Terminal.Clock, Patience(_defaultTimeout), Stop);
+    private CallRetrier NewAttempts() => new(Terminal.Clock, RemainingTimeout(_defaultTimeout), Stop);
 }

@@ -6,19 +6,19 @@ namespace Pryvd.Cli.Calling;
 /// <summary>Shared code of stop, start and restart: sends one request and prints what happens next.</summary>
 internal static class ComponentChange
 {
-    /// <param name="said">Describes what happens to the target.</param>
+    /// <param name="outcome">Describes what happens to the target.</param>
     /// <param name="next">Advice for the user, or null to explain how to follow the change.</param>
-    public static async Task Run(Call call, string target, string change, string said, string? next = null)
+    public static async Task Run(Call call, string target, string change, string outcome, string? next = null)
     {
-        var reply = await Ask(call, target, change);
-        call.Output.Print(Shapes.Write(reply), Visible.Of($"{target} {said}; {next ?? $"'pryvd component show {target.Split('/')[0]}' shows the progress"}."));
+        var reply = await Send(call, target, change);
+        call.Output.Print(JsonViews.Write(reply), Visible.Sanitize($"{target} {outcome}; {next ?? $"'pryvd component show {target.Split('/')[0]}' shows the progress"}."));
     }
 
-    public static Task<WriteReply> Ask(Call call, string target, string change) => call.Write((id, options) =>
+    public static Task<WriteReply> Send(Call call, string target, string change) => call.Write((id, options) =>
         call.Daemon.Components.ChangeComponentAsync(new ChangeComponentRequest { RequestId = id, Target = target, Change = change }, options));
 
     /// <summary>Reads the component, including all writes that completed before this call.</summary>
-    public static async Task<Component> Look(Call call, string name) =>
+    public static async Task<Component> Get(Call call, string name) =>
         (await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = name }, options))).Component;
 
     /// <summary>
@@ -31,7 +31,7 @@ internal static class ComponentChange
             return;
         }
 
-        if (!yes && call.Terminal is { CanAsk: true, OutIsTerminal: true })
+        if (!yes && call.Terminal is { CanPrompt: true, OutIsTerminal: true })
         {
             await Question.Confirm(call, yes, what);
             return;

@@ -19,10 +19,10 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     private const int MaxBytes = 512 * 1024;
 
     // Placeholder for an image that has not been resolved yet.
-    private static readonly ArtifactContent _anyImage = new() { Sha256 = new string('0', 64), ImageId = $"sha256:{new string('0', 64)}" };
+    private static readonly ArtifactContent _placeholderImage = new() { Sha256 = new string('0', 64), ImageId = $"sha256:{new string('0', 64)}" };
 
     // A registry may be slow.
-    private static readonly TimeSpan _imagePatience = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan _imageTimeout = TimeSpan.FromMinutes(15);
 
     /// <param name="paths">The files in order; "-" is standard input. All compose files among them form one project, with the
     /// first as its main file.</param>
@@ -30,36 +30,36 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     /// <exception cref="CliException">A file cannot be read. Errors in the content are reported by the daemon.</exception>
     public static async Task<ComponentFiles> Read(Call call, IEnumerable<string> paths, bool isPulled = false)
     {
-        var texts = new List<(string Path, string Yaml)>();
+        var sources = new List<(string Path, string Yaml)>();
         foreach (var path in paths)
         {
-            texts.Add((path, await Text(call, path)));
+            sources.Add((path, await Text(call, path)));
         }
 
-        if (texts.Where(file => ComposeFile.IsOne(file.Yaml)).ToList() is not [var first, .. var others] composed)
+        if (sources.Where(file => ComposeFile.IsComposeFile(file.Yaml)).ToList() is not [var first, .. var others] composed)
         {
-            return await Of(call, texts, isPulled);
+            return await FromTexts(call, sources, isPulled);
         }
 
         var (project, secrets) = await ProjectFile.ImportedAsync(call, first.Path, first.Yaml, running: null, [.. others.Select(file => file.Path)]);
-        return await Of(call, [.. texts.Except(composed), ($"{first.Path} as a component", project.Yaml)], isPulled) with { Secrets = secrets };
+        return await FromTexts(call, [.. sources.Except(composed), ($"{first.Path} as a component", project.Yaml)], isPulled) with { Secrets = secrets };
     }
 
-    /// <param name="texts">Each file's content and path. Artifacts and templates are resolved relative to the path.</param>
+    /// <param name="sources">Each file's content and path. Artifacts and templates are resolved relative to the path.</param>
     /// <param name="isPulled">Whether to check the registries for newer images.</param>
-    public static async Task<ComponentFiles> Of(Call call, IEnumerable<(string Path, string Yaml)> texts, bool isPulled = false)
+    public static async Task<ComponentFiles> FromTexts(Call call, IEnumerable<(string Path, string Yaml)> sources, bool isPulled = false)
     {
         var files = new List<ComponentFile>();
         var images = new List<(ComponentFile File, string Image)>();
         var uploads = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (path, yaml) in texts)
+        foreach (var (path, yaml) in sources)
         {
             var file = new ComponentFile { Name = path, Yaml = yaml };
             foreach (var content in SpecFiles.Contents(file.Yaml))
             {
                 if (content.IsFile)
                 {
-                    await Add(file, Beside(path, content.Name), content, uploads, call.Stop);
+                    await Add(file, ResolvePath(path, content.Name), content, uploads, call.Stop);
                 }
                 else if (content.Sha256.Length == 0)
                 {
@@ -67,17 +67,17 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
                 }
             }
 
-            foreach (var template in SpecFiles.TemplatePaths(file.Yaml).Where(template => Path.Exists(Beside(path, template))))
+            foreach (var template in SpecFiles.TemplatePaths(file.Yaml).Where(template => Path.Exists(ResolvePath(path, template))))
             {
                 // Normalize line endings, so that the template does not depend on the platform that saved it.
-                var text = await BoundedText.FromFile(Beside(path, template), MaxBytes, call.Stop);
+                var text = await BoundedText.FromFile(ResolvePath(path, template), MaxBytes, call.Stop);
                 file.Templates[template] = text.ReplaceLineEndings("\n");
             }
 
             files.Add(file);
         }
 
-        await Take(call, files, images, isPulled);
+        await ResolveImages(call, files, images, isPulled);
         return new ComponentFiles(files, uploads);
     }
 
@@ -85,19 +85,19 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     /// Resolves each image name once, so that all nodes run the same image. This can take minutes, so the files are validated
     /// first.
     /// </summary>
-    private static async Task Take(Call call, List<ComponentFile> files, List<(ComponentFile File, string Image)> images, bool isPulled)
+    private static async Task ResolveImages(Call call, List<ComponentFile> files, List<(ComponentFile File, string Image)> images, bool isPulled)
     {
         if (images.Count == 0)
         {
             return;
         }
 
-        images.ForEach(named => named.File.Artifacts[named.Image] = _anyImage);
+        images.ForEach(named => named.File.Artifacts[named.Image] = _placeholderImage);
         var request = new PlanComponentsRequest { Files = { files } };
         await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
         foreach (var (file, image) in images)
         {
-            var found = file.Artifacts[image] = await call.Once(options => call.Daemon.Artifacts.TakeImageAsync(new TakeImageRequest { Name = image, Pull = isPulled }, options), _imagePatience);
+            var found = file.Artifacts[image] = await call.Once(options => call.Daemon.Artifacts.TakeImageAsync(new TakeImageRequest { Name = image, Pull = isPulled }, options), _imageTimeout);
             if (isPulled)
             {
                 Report.Note(call.Terminal, About(image, found));
@@ -123,14 +123,14 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         ? BoundedText.FromStream(call.Terminal.In, "standard input", MaxBytes, call.Stop)
         : BoundedText.FromFile(path, MaxBytes, call.Stop);
 
-    private static string Beside(string path, string artifact) =>
+    private static string ResolvePath(string path, string artifact) =>
         Path.GetFullPath(artifact, path == "-" ? Directory.GetCurrentDirectory() : Path.GetDirectoryName(Path.GetFullPath(path))!);
 
     /// <summary>
     /// Hashes an artifact and schedules its upload. A missing artifact is skipped, and the daemon reports it with its line
     /// number.
     /// </summary>
-    private static async Task Add(ComponentFile file, string path, NamedContent named, Dictionary<string, string> uploads, CancellationToken stop)
+    private static async Task Add(ComponentFile file, string path, ContentReference named, Dictionary<string, string> uploads, CancellationToken stop)
     {
         BoundedText.RequireFile(path);
         if (!File.Exists(path))

@@ -61,7 +61,7 @@ internal sealed class Connection : IDisposable
     public string? Host { get; }
 
     /// <summary>Whether the ssh process of the tunnel has exited.</summary>
-    public bool IsCut => _tunnel?.HasEnded ?? false;
+    public bool IsTunnelClosed => _tunnel?.HasExited ?? false;
 
     public Cluster.ClusterClient Cluster => new(_channel);
 
@@ -85,7 +85,7 @@ internal sealed class Connection : IDisposable
 
     public Logs.LogsClient Logs => new(_channel);
 
-    public Programs.ProgramsClient Programs => new(_channel);
+    public Programs.ProgramsClient Exec => new(_channel);
 
     public Pryv.V1.Jobs.JobsClient Jobs => new(_channel);
 
@@ -95,7 +95,7 @@ internal sealed class Connection : IDisposable
 
     public Routes.RoutesClient Routes => new(_channel);
 
-    public Figures.FiguresClient Figures => new(_channel);
+    public Figures.FiguresClient Metrics => new(_channel);
 
     public ProgramStreams.ProgramStreamsClient Streams => new(_channel);
 

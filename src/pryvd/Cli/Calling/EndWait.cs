@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Calling;
 /// <summary>Waits until all processes of a stopped or deleted component have exited.</summary>
 internal sealed class EndWait(Call call, string name)
 {
-    private readonly Deadline _end = Deadline.In(call.LongTimeout);
+    private readonly Deadline _deadline = Deadline.In(call.LongTimeout);
 
     /// <summary>
     /// Waits until all instances have stopped. An instance can write until it exits, and the user may copy its data next.
@@ -17,8 +17,8 @@ internal sealed class EndWait(Call call, string name)
     public async Task Stopped()
     {
         var lines = new InstanceLines(call);
-        IReadOnlyList<Instance> away = [];
-        await new ComponentFollow(call, name) { IfLeft = $"'pryvd component show {name}' shows the progress" }.Until(now =>
+        IReadOnlyList<Instance> unreachable = [];
+        await new ComponentFollow(call, name) { InterruptHint = $"'pryvd component show {name}' shows the progress" }.Until(now =>
         {
             if (now.GetValueOrDefault(name) is not { Stopped: true } component)
             {
@@ -26,33 +26,33 @@ internal sealed class EndWait(Call call, string name)
             }
 
             lines.Show(component.Instances);
-            away = [.. component.Instances.Where(instance => instance.State == ComponentText.Unknown)];
-            var left = component.Instances.FirstOrDefault(instance => instance.Missing != "");
-            return left is not null && _end.IsOver
-                ? throw CliException.Failed($"{name} is being stopped, but after {DurationText.Of(call.LongTimeout)} {ComponentText.Missing(left)}.", "the cluster keeps stopping it; --timeout waits longer, --detach does not wait")
-                : Task.FromResult(left is null);
+            unreachable = [.. component.Instances.Where(instance => instance.State == ComponentFormatter.Unknown)];
+            var remaining = component.Instances.FirstOrDefault(instance => instance.Missing != "");
+            return remaining is not null && _deadline.IsExpired
+                ? throw CliException.Failed($"{name} is being stopped, but after {DurationText.Format(call.LongTimeout)} {ComponentFormatter.Missing(remaining)}.", "the cluster keeps stopping it; --timeout waits longer, --detach does not wait")
+                : Task.FromResult(remaining is null);
         });
-        away.ToList().ForEach(instance => Report.Note(call.Terminal, $"{instance.Id} may still run: {instance.Detail}."));
+        unreachable.ToList().ForEach(instance => Report.Note(call.Terminal, $"{instance.Id} may still run: {instance.Detail}."));
     }
 
     /// <summary>
     /// Waits until the component is deleted. A timeout is not an error, because the deletion continues in the cluster.
     /// </summary>
-    public Task Gone() => new ComponentFollow(call, name) { IsOfDeleted = true }.Until(now =>
+    public Task Deleted() => new ComponentFollow(call, name) { IncludesDeleting = true }.Until(now =>
     {
-        if (now.GetValueOrDefault(name) is not { Deleting: true, Instances: var left })
+        if (now.GetValueOrDefault(name) is not { Deleting: true, Instances: var remaining })
         {
             // A component that is not being deleted is a new one with the same name.
             return Task.FromResult(true);
         }
 
-        var isAway = left.Count > 0 && left.All(instance => instance.State == ComponentText.Unknown);
-        if (isAway || _end.IsOver)
+        var isUnreachable = remaining.Count > 0 && remaining.All(instance => instance.State == ComponentFormatter.Unknown);
+        if (isUnreachable || _deadline.IsExpired)
         {
-            Report.Note(call.Terminal, isAway ? $"the deletion of {name} completes when the {(left.Count == 1 ? "node" : "nodes")} of {string.Join(", ", left.Select(instance => instance.Id))} can be reached."
-                : $"after {DurationText.Of(call.LongTimeout)} {name} is still being deleted{(left.Count > 0 ? $": {ComponentText.Line(left[0])}" : "")}; the deletion continues in the background.");
+            Report.Note(call.Terminal, isUnreachable ? $"the deletion of {name} completes when the {(remaining.Count == 1 ? "node" : "nodes")} of {string.Join(", ", remaining.Select(instance => instance.Id))} can be reached."
+                : $"after {DurationText.Format(call.LongTimeout)} {name} is still being deleted{(remaining.Count > 0 ? $": {ComponentFormatter.Line(remaining[0])}" : "")}; the deletion continues in the background.");
         }
 
-        return Task.FromResult(isAway || _end.IsOver);
+        return Task.FromResult(isUnreachable || _deadline.IsExpired);
     });
 }

@@ -21,12 +21,12 @@ internal static class Failure
     private static readonly TimeSpan _probeTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Converts an exception without contacting the daemon.</summary>
-    public static CliException Of(Exception e, bool wasStopped = false) => e switch
+    public static CliException FromException(Exception e, bool wasStopped = false) => e switch
     {
         CliException known => known,
         OperationCanceledException => Interrupted(),
         RpcException { StatusCode: StatusCode.Cancelled } when wasStopped => Interrupted(),
-        RpcException answered => OfStatus(answered),
+        RpcException answered => FromStatus(answered),
         OfflineSnapshotException or StartupException or ResticException or WorkException or GuardException => CliException.Failed(e.Message),
         IOException { HResult: BrokenPipe } => new CliException(ExitCode.Done, ""),
         IOException or UnauthorizedAccessException => CliException.Failed(e.Message),
@@ -40,20 +40,20 @@ internal static class Failure
     {
         if (stop.IsCancellationRequested || e is not RpcException failure)
         {
-            return Of(e, stop.IsCancellationRequested);
+            return FromException(e, stop.IsCancellationRequested);
         }
 
         return failure.StatusCode switch
         {
-            _ when LostCall.Is(failure) && connection.Host is { } host => CliException.Failed(
+            _ when ConnectionFailure.Is(failure) && connection.Host is { } host => CliException.Failed(
                 $"The daemon on {host} does not answer, or the connection to it was lost.", $"see whether 'ssh {host} pryvd status' works; the user there must be root or in the group pryvd").WithCode(ErrorCodes.DaemonUnreachable),
-            _ when LostCall.Is(failure) => OfSocket(connection.Socket, connection.Probe()),
-            StatusCode.DeadlineExceeded => await OfDeadline(connection, stop),
-            _ => OfStatus(failure),
+            _ when ConnectionFailure.Is(failure) => FromSocketError(connection.Socket, connection.Probe()),
+            StatusCode.DeadlineExceeded => await FromTimeout(connection, stop),
+            _ => FromStatus(failure),
         };
     }
 
-    private static CliException OfStatus(RpcException e)
+    private static CliException FromStatus(RpcException e)
     {
         var error = DescribeStatus(e);
         return e.StatusCode switch
@@ -81,7 +81,7 @@ internal static class Failure
         _ => CliException.Failed(e.Status.Detail is { Length: > 0 } detail ? detail : $"The daemon answered {e.StatusCode}."),
     };
 
-    private static CliException OfSocket(string socket, SocketError? error) => DescribeSocket(socket, error).WithCode(error switch
+    private static CliException FromSocketError(string socket, SocketError? error) => DescribeSocket(socket, error).WithCode(error switch
     {
         null => ErrorCodes.OutcomeUnknown,
         SocketError.AccessDenied => ErrorCodes.PermissionDenied,
@@ -95,10 +95,10 @@ internal static class Failure
             "name one with 'pryvd context add prod ssh://root@n1.example', and 'pryvd context use prod'"),
         SocketError.AddressNotAvailable => CliException.Failed(
             $"No daemon runs here: there is no socket at {socket}.",
-            $"{Start(socket)}, or name another socket with --socket"),
+            $"{StartHint(socket)}, or name another socket with --socket"),
         SocketError.ConnectionRefused => CliException.Failed(
             $"No daemon answers at {socket}: the socket exists, but nothing is listening; the daemon has stopped or crashed.",
-            IsService(socket) ? $"{Start(socket)}, and see why with 'journalctl -u pryvd'" : Start(socket)),
+            IsService(socket) ? $"{StartHint(socket)}, and see why with 'journalctl -u pryvd'" : StartHint(socket)),
         SocketError.AccessDenied => CliException.Failed(
             $"You may not use the daemon's socket {socket}: permission denied.",
             "use sudo, or join the group with 'sudo usermod -aG pryvd $USER' and log in again"),
@@ -108,12 +108,12 @@ internal static class Failure
         _ => CliException.Failed($"The socket {socket} cannot be used: {error}.", "name another socket with --socket"),
     };
 
-    private static string Start(string socket) => IsService(socket) ? "start it with 'systemctl start pryvd'" : "start it again as it was started ('pryvd run', 'pryvd dev')";
+    private static string StartHint(string socket) => IsService(socket) ? "start it with 'systemctl start pryvd'" : "start it again as it was started ('pryvd run', 'pryvd dev')";
 
     private static bool IsService(string socket) => socket == DaemonOptions.DefaultSocket && Directory.Exists("/run/systemd/system");
 
     // After a timeout, ask the daemon whether the cluster has a leader.
-    private static async Task<CliException> OfDeadline(Connection connection, CancellationToken stop)
+    private static async Task<CliException> FromTimeout(Connection connection, CancellationToken stop)
     {
         try
         {

@@ -26,11 +26,11 @@ internal static partial class FilePattern
             return [Path.Combine(folder, part)];
         }
 
-        var name = new Regex($"^{Piece().Replace(part, Meaning)}\\z", RegexOptions.CultureInvariant | RegexOptions.Singleline);
+        var name = new Regex($"^{GlobToken().Replace(part, ToRegex)}\\z", RegexOptions.CultureInvariant | RegexOptions.Singleline);
         return !Directory.Exists(folder) ? [] : Directory.EnumerateFileSystemEntries(folder, "*", All).Where(path => Path.GetFileName(path) is var file && (file[0] != '.' || part[0] == '.') && name.IsMatch(file));
     }
 
-    private static string Meaning(Match piece) => piece.Value switch
+    private static string ToRegex(Match token) => token.Value switch
     {
         "*" => ".*",
         "?" => ".",
@@ -45,5 +45,5 @@ internal static partial class FilePattern
     /// Matches one glob token: a character class or a single character. A malformed class is treated as literal text.
     /// </summary>
     [GeneratedRegex(@"\[!?(?:(.)-(?!\])(?!\1)[^\]]|[^\]-])+\]|.", RegexOptions.CultureInvariant | RegexOptions.Singleline)]
-    private static partial Regex Piece();
+    private static partial Regex GlobToken();
 }

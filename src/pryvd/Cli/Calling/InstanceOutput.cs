@@ -12,8 +12,8 @@ namespace Pryvd.Cli.Calling;
 /// </summary>
 /// <param name="request">Names an instance or a component.</param>
 /// <param name="hasTimes">Whether each line begins with its timestamp.</param>
-/// <param name="newest">Skips lines older than this; null for no limit.</param>
-internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool hasTimes, TimeSpan? newest)
+/// <param name="maxAge">Skips lines older than this; null for no limit.</param>
+internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool hasTimes, TimeSpan? maxAge)
 {
     /// <summary>The stream name of the lines that pryvd itself inserts into the output.</summary>
     public const string OwnStream = "pryvd";
@@ -24,26 +24,26 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
     /// <summary>Skips lines after this time.</summary>
     public long UntilMs { get; init; } = long.MaxValue;
 
-    private readonly long _sinceMs = newest is { } age ? (call.Terminal.Clock.GetUtcNow() - age).ToUnixTimeMilliseconds() : 0;
-    private readonly Lock _turn = new();
+    private readonly long _sinceMs = maxAge is { } age ? (call.Terminal.Clock.GetUtcNow() - age).ToUnixTimeMilliseconds() : 0;
+    private readonly Lock _printLock = new();
     private bool _isPartial;
 
     /// <summary>Prints an instance's output, merging all its parts unless one is named.</summary>
-    public async Task OfInstance()
+    public async Task PrintInstance()
     {
         var sources = await SourcesAsync();
         if (sources.Count <= 1)
         {
-            await Of(request.Instance, isOneOfMany: false);
+            await PrintSource(request.Instance, isOneOfMany: false);
         }
         else if (request.Follow)
         {
-            await Task.WhenAll(sources.Select(source => Of(source, isOneOfMany: true)));
+            await Task.WhenAll(sources.Select(source => PrintSource(source, isOneOfMany: true)));
         }
         else
         {
-            await ByTime([.. sources.Select(source => new OutputLines(call, new ReadLogsRequest(request) { Instance = source }))]);
-            RequireWhole();
+            await MergeByTime([.. sources.Select(source => new OutputLines(call, new ReadLogsRequest(request) { Instance = source }))]);
+            RequireComplete();
         }
     }
 
@@ -59,7 +59,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
             var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = instance.Component }, options));
             return reply.Component?.Instances.FirstOrDefault(item => item.Id == request.Instance) is { } found ? SourcesOf(found) : [];
         }
-        catch (RpcException unknown) when (unknown.StatusCode == StatusCode.NotFound)
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
         {
             // The following attempt to read the output reports the error.
             return [];
@@ -74,13 +74,13 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
     /// Prints the stored output of all instances in time order. In follow mode, prints lines as they arrive, including those of
     /// new instances.
     /// </summary>
-    public async Task OfComponent()
+    public async Task PrintComponent()
     {
         var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = request.Instance }, options));
         if (Part.Length > 0 && !reply.Component.Instances.Any(instance => instance.Parts.Contains(Part)) && reply.Component.Instances.Count > 0)
         {
             var parts = reply.Component.Instances[0].Parts;
-            throw new CliException(ExitCode.NotFound, $"{request.Instance} has no part {Visible.Of(Part)}{(parts.Count > 0 ? $"; it has {string.Join(", ", parts)}" : "")}.");
+            throw new CliException(ExitCode.NotFound, $"{request.Instance} has no part {Visible.Sanitize(Part)}{(parts.Count > 0 ? $"; it has {string.Join(", ", parts)}" : "")}.");
         }
 
         if (request.Follow)
@@ -89,16 +89,16 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
             return;
         }
 
-        await ByTime([.. reply.Component.Instances.SelectMany(SourcesOf).Select(source => new OutputLines(call, new ReadLogsRequest(request) { Instance = source }))]);
+        await MergeByTime([.. reply.Component.Instances.SelectMany(SourcesOf).Select(source => new OutputLines(call, new ReadLogsRequest(request) { Instance = source }))]);
         if (reply.Component.Instances.Count == 0)
         {
             Report.Note(call.Terminal, $"component {request.Instance} has no instances.");
         }
 
-        RequireWhole();
+        RequireComplete();
     }
 
-    private void RequireWhole()
+    private void RequireComplete()
     {
         if (_isPartial)
         {
@@ -106,7 +106,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
     }
 
-    private async Task ByTime(IReadOnlyList<OutputLines> instances)
+    private async Task MergeByTime(IReadOnlyList<OutputLines> instances)
     {
         var next = new PriorityQueue<int, (long TimeMs, int Instance)>();
         try
@@ -139,13 +139,13 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
             }
             catch (RpcException failure) when (!call.Stop.IsCancellationRequested)
             {
-                Missing(failure);
+                ReportMissing(failure);
             }
         }
     }
 
     /// <summary>Reports that one source is unavailable. The other sources continue.</summary>
-    private void Missing(RpcException failure)
+    private void ReportMissing(RpcException failure)
     {
         _isPartial = true;
         Report.Note(call.Terminal, failure.Status.Detail);
@@ -174,7 +174,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         {
             try
             {
-                await Of(id, isOneOfMany: true);
+                await PrintSource(id, isOneOfMany: true);
             }
             catch (Exception e)
             {
@@ -183,7 +183,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
     }
 
-    private async Task Of(string instance, bool isOneOfMany)
+    private async Task PrintSource(string instance, bool isOneOfMany)
     {
         var one = new ReadLogsRequest(request) { Instance = instance };
         try
@@ -192,7 +192,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
         catch (RpcException failure) when (isOneOfMany && !call.Stop.IsCancellationRequested)
         {
-            Missing(failure);
+            ReportMissing(failure);
         }
     }
 
@@ -210,9 +210,9 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
 
     private void Print(ReadLogsRequest one, IEnumerable<LogLine> lines, bool isOneOfMany)
     {
-        lock (_turn)
+        lock (_printLock)
         {
-            call.Output.Together(() =>
+            call.Output.Batch(() =>
             {
                 foreach (var line in lines.Where(line => line.TimeMs == 0 || (line.TimeMs >= _sinceMs && line.TimeMs <= UntilMs)))
                 {

@@ -10,7 +10,7 @@ namespace Pryvd.Cli.Calling;
 internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
 {
     private readonly WatchJobRequest _next = new() { Id = id };
-    private string _said = "";
+    private string _lastStatus = "";
     private Job? _job;
 
     /// <summary>The step at which to stop following. The rest of the job continues in the background.</summary>
@@ -23,32 +23,32 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
         {
             try
             {
-                using var stream = call.Daemon.Jobs.WatchJob(_next, call.StreamOptions(isQuiet ? null : call.GivenTimeout));
+                using var stream = call.Daemon.Jobs.WatchJob(_next, call.StreamOptions(isQuiet ? null : call.ExplicitTimeout));
                 while (await stream.ResponseStream.MoveNext(call.Stop))
                 {
                     attempt = 0;
-                    Take(stream.ResponseStream.Current);
+                    Handle(stream.ResponseStream.Current);
                     if (_job is { State: "halted" } || (_job is not null && _job.Step == Until))
                     {
                         return _job;
                     }
                 }
 
-                if (_job is not null && !JobText.IsOpen(_job))
+                if (_job is not null && !JobFormatter.IsOpen(_job))
                 {
                     return _job;
                 }
             }
             catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded && _job is not null)
             {
-                throw CliException.Failed($"Job {id} is still under way: {JobText.Standing(_job)}", $"the job continues; 'pryvd job watch {id}' follows it");
+                throw CliException.Failed($"Job {id} is still under way: {JobFormatter.Status(_job)}", $"the job continues; 'pryvd job watch {id}' follows it");
             }
-            catch (RpcException e) when (RetryRule.IsPassing(e, wasReached: _job is not null, call.Stop))
+            catch (RpcException e) when (RetryRule.IsTransient(e, wasReached: _job is not null, call.Stop))
             {
                 // The daemon is restarting; the job is not affected.
             }
 
-            await Task.Delay(RetryPause.Delay(attempt, Random.Shared.NextDouble()), call.Terminal.Clock, call.Stop);
+            await Task.Delay(RetryBackoff.Delay(attempt, Random.Shared.NextDouble()), call.Terminal.Clock, call.Stop);
         }
     }
 
@@ -85,11 +85,11 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
         using var stream = call.Daemon.Jobs.WatchJob(new WatchJobRequest { Id = id, OnlyNode = node }, call.StreamOptions(call.Timeout));
         while (await stream.ResponseStream.MoveNext(call.Stop))
         {
-            Take(stream.ResponseStream.Current);
+            Handle(stream.ResponseStream.Current);
         }
     }
 
-    private void Take(JobNews news)
+    private void Handle(JobNews news)
     {
         if (news.Output is { } output)
         {
@@ -100,11 +100,11 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
         if (news.Job is { } job)
         {
             _job = job;
-            var text = JobText.Standing(job);
-            if (text != _said && !isQuiet && (job.Message.Length > 0 || job.State != "running"))
+            var text = JobFormatter.Status(job);
+            if (text != _lastStatus && !isQuiet && (job.Message.Length > 0 || job.State != "running"))
             {
-                _said = text;
-                call.Output.Item(new JsonObject { ["job"] = JobText.Shape(job) }, $"{call.Output.Time(job.ChangedMs)}  job {job.Id}  {text}{Approval(job)}");
+                _lastStatus = text;
+                call.Output.Item(new JsonObject { ["job"] = JobFormatter.ToJson(job) }, $"{call.Output.Time(job.ChangedMs)}  job {job.Id}  {text}{Approval(job)}");
             }
         }
     }

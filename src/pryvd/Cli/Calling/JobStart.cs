@@ -11,9 +11,9 @@ internal static class JobStart
 
     /// <param name="reply">Carries the job id in place of a version.</param>
     /// <param name="detach">Whether to return immediately.</param>
-    /// <param name="does">Describes what the job does.</param>
+    /// <param name="description">Describes what the job does.</param>
     /// <param name="until">The step at which to stop following, or null to follow to the end.</param>
-    public static async Task<int> FollowAsync(Call call, WriteReply reply, bool detach, string does, string? until = null)
+    public static async Task<int> FollowAsync(Call call, WriteReply reply, bool detach, string description, string? until = null)
     {
         var job = reply.Versions[0];
         if (!detach)
@@ -21,9 +21,9 @@ internal static class JobStart
             return await new JobFollow(call, job) { Until = until }.RunToEnd();
         }
 
-        var json = Shapes.Write(reply);
+        var json = JsonViews.Write(reply);
         json["job"] = job;
-        call.Output.Print(json, $"job {job} {does}; 'pryvd job watch {job}' follows it, 'pryvd job cancel {job}' cancels it.");
+        call.Output.Print(json, $"job {job} {description}; 'pryvd job watch {job}' follows it, 'pryvd job cancel {job}' cancels it.");
         return ExitCode.Done;
     }
 }

@@ -9,9 +9,9 @@ internal static class JoinedPipe
     private const int StandardInput = 0;
     private const int StandardOutput = 1;
 
-    public static Stream Input(Stream other) => Open(PipeDirection.In, StandardInput) ?? other;
+    public static Stream Input(Stream fallback) => Open(PipeDirection.In, StandardInput) ?? fallback;
 
-    public static Stream Output(Stream other) => Open(PipeDirection.Out, StandardOutput) ?? other;
+    public static Stream Output(Stream fallback) => Open(PipeDirection.Out, StandardOutput) ?? fallback;
 
     /// <summary>Returns null for a file or terminal, and on Windows, which has no file descriptors.</summary>
     private static AnonymousPipeClientStream? Open(PipeDirection direction, int descriptor)

@@ -14,15 +14,15 @@ namespace Pryvd.Cli.Calling;
 internal static class LastOutput
 {
     private const string Starting = "starting";
-    private const int MostLines = 20;
-    private const int MostCharacters = 500;
-    private static readonly ByteString _silent = ByteString.CopyFromUtf8($"{InstanceLog.StartsAgain}, and has written nothing since");
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private const int MaxLines = 20;
+    private const int MaxLineLength = 500;
+    private static readonly ByteString _noOutputNotice = ByteString.CopyFromUtf8($"{InstanceLog.StartsAgain}, and has written nothing since");
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Prints nothing for an instance that is healthy or has not run.</summary>
     public static async Task Print(Call call, Instance? instance)
     {
-        if (instance is not null && (ComponentText.HasEnded(instance) || instance.State is Starting or "unhealthy"))
+        if (instance is not null && (ComponentFormatter.HasExited(instance) || instance.State is Starting or "unhealthy"))
         {
             await Show(call, instance);
         }
@@ -55,8 +55,8 @@ internal static class LastOutput
     /// </summary>
     private static IEnumerable<string> Sources(Instance instance)
     {
-        var unwell = instance.Parts.Where(part => instance.Detail.Split("; ").Any(clause => clause.StartsWith($"{part}: ", StringComparison.Ordinal) || clause.StartsWith($"{part} is ", StringComparison.Ordinal))).ToList();
-        return instance.Parts.Count == 0 ? [instance.Id] : (unwell.Count > 0 ? unwell : [.. instance.Parts]).Select(part => $"{instance.Id}/{part}");
+        var unhealthy = instance.Parts.Where(part => instance.Detail.Split("; ").Any(clause => clause.StartsWith($"{part}: ", StringComparison.Ordinal) || clause.StartsWith($"{part} is ", StringComparison.Ordinal))).ToList();
+        return instance.Parts.Count == 0 ? [instance.Id] : (unhealthy.Count > 0 ? unhealthy : [.. instance.Parts]).Select(part => $"{instance.Id}/{part}");
     }
 
     private static async Task Print(Call call, Instance instance, string source)
@@ -74,11 +74,11 @@ internal static class LastOutput
     private static async Task<List<string>> Read(Call call, Instance instance, string source)
     {
         var lines = new List<LogLine>();
-        using var stream = call.Daemon.Logs.ReadLogs(new ReadLogsRequest { Instance = source, Tail = MostLines }, call.StreamOptions(Patience));
+        using var stream = call.Daemon.Logs.ReadLogs(new ReadLogsRequest { Instance = source, Tail = MaxLines }, call.StreamOptions(ReadTimeout));
         while (await stream.ResponseStream.MoveNext(call.Stop))
         {
             lines.AddRange(stream.ResponseStream.Current.Lines);
-            lines.RemoveRange(0, Math.Max(0, lines.Count - MostLines));
+            lines.RemoveRange(0, Math.Max(0, lines.Count - MaxLines));
         }
 
         // An instance that is restarting in a crash loop has not logged the cause yet, so the previous run is included.
@@ -93,7 +93,7 @@ internal static class LastOutput
     private static IEnumerable<LogLine> OfLastRun(List<LogLine> lines)
     {
         var written = lines[..(lines.FindLastIndex(line => !IsStart(line)) + 1)];
-        return written.Skip(written.FindLastIndex(IsStart) + 1).Concat(lines.Skip(written.Count).TakeLast(1).Select(start => new LogLine(start) { Text = _silent }));
+        return written.Skip(written.FindLastIndex(IsStart) + 1).Concat(lines.Skip(written.Count).TakeLast(1).Select(start => new LogLine(start) { Text = _noOutputNotice }));
     }
 
     /// <summary>Returns whether a line is only the marker for a process start.</summary>
@@ -101,7 +101,7 @@ internal static class LastOutput
 
     private static string Text(LogLine line)
     {
-        var text = Clip.To(line.Text.ToStringUtf8(), MostCharacters);
+        var text = Clip.To(line.Text.ToStringUtf8(), MaxLineLength);
         return line.Stream == InstanceOutput.OwnStream ? $"[{InstanceOutput.OwnStream}: {text}]" : text;
     }
 }

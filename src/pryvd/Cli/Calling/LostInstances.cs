@@ -23,14 +23,14 @@ internal sealed class LostInstances(Call call)
     /// <param name="cause">The reason recorded in the jobs.</param>
     /// <param name="detach">Whether to return without waiting.</param>
     /// <returns>The exit code.</returns>
-    public async Task<int> RestoreAsync(Func<string, SavedCopy> choose, string to, bool yes, string cause, bool detach)
+    public async Task<int> RestoreAsync(Func<string, StoredBackup> choose, string to, bool yes, string cause, bool detach)
     {
         var components = await Pages.All(call, new ListComponentsRequest());
 
-        var all = components.Components.SelectMany(component => component.Instances).Where(IsLost).ToLookup(instance => NewerOf(call, instance) is not null);
+        var all = components.Components.SelectMany(component => component.Instances).Where(IsLost).ToLookup(instance => DescribeNewerData(call, instance) is not null);
         var lost = all[false].Select(SubjectOf).ToList();
-        _failures.AddRange(all[true].Select(instance => $"{instance.Id} is not restored from a backup, because newer data exists: {NewerOf(call, instance)}."));
-        var copies = new List<SavedCopy>();
+        _failures.AddRange(all[true].Select(instance => $"{instance.Id} is not restored from a backup, because newer data exists: {DescribeNewerData(call, instance)}."));
+        var copies = new List<StoredBackup>();
         foreach (var instance in lost)
         {
             await TryAsync(instance, () =>
@@ -76,7 +76,7 @@ internal sealed class LostInstances(Call call)
     /// Returns whether a restore target means a node. That is the case only if the instance has lost its data and such a node
     /// exists; otherwise the target is a folder, even if a node has the same name.
     /// </summary>
-    public static async Task<bool> GoesTo(Call call, string subject, string node)
+    public static async Task<bool> IsTargetNode(Call call, string subject, string node)
     {
         if (!InstanceId.TryParse(subject, out var id) || node.Contains('/'))
         {
@@ -102,13 +102,13 @@ internal sealed class LostInstances(Call call)
     /// Describes, for the confirmation prompt, what happens to the data that an instance wrote after the backup being restored.
     /// </summary>
     public static async Task<string> WrittenSince(Call call, string subject) => await Find(call, subject) is not { } lost ? "What it wrote since is kept aside for a day."
-        : $"What it wrote since is lost{(NewerOf(call, lost) is { } newer ? $", although newer data exists: {newer}" : "")}.";
+        : $"What it wrote since is lost{(DescribeNewerData(call, lost) is { } newer ? $", although newer data exists: {newer}" : "")}.";
 
     /// <summary>
     /// Describes how an instance that lost its data could recover instead of starting empty. Returns null if no option is known.
     /// </summary>
-    public static async Task<string?> Left(Call call, string subject) => await Find(call, subject) is not { } lost ? null
-        : NewerOf(call, lost) ?? (lost.SavedMs > 0 ? $"'pryvd backup restore {subject}' restores its backup of {call.Output.Time(lost.SavedMs)}" : null);
+    public static async Task<string?> RecoveryOption(Call call, string subject) => await Find(call, subject) is not { } lost ? null
+        : DescribeNewerData(call, lost) ?? (lost.SavedMs > 0 ? $"'pryvd backup restore {subject}' restores its backup of {call.Output.Time(lost.SavedMs)}" : null);
 
     private static async Task<Instance?> Find(Call call, string subject) =>
         (await Pages.All(call, new ListComponentsRequest())).Components.SelectMany(component => component.Instances).FirstOrDefault(instance => IsLost(instance) && SubjectOf(instance) == subject);
@@ -122,9 +122,9 @@ internal sealed class LostInstances(Call call)
     /// Describes data of the instance that is newer than its last backup, or returns null if there is none. This matters because
     /// a standby is discarded soon after the instance continues with other data.
     /// </summary>
-    private static string? NewerOf(Call call, Instance instance)
+    private static string? DescribeNewerData(Call call, Instance instance)
     {
-        if (LostHome.HasNewer(instance.Detail))
+        if (LostHome.HasNewerData(instance.Detail))
         {
             return instance.Detail;
         }

@@ -38,14 +38,14 @@ internal static class Pages
     }
 
     /// <param name="what">The name of the list, for the error message.</param>
-    /// <param name="take">Fetches the page for a token (empty for the first page) and returns the next token, which is empty
+    /// <param name="fetchPage">Fetches the page for a token (empty for the first page) and returns the next token, which is empty
     /// after the last page.</param>
-    private static async Task Walk(string what, Func<string, Task<string>> take)
+    private static async Task Walk(string what, Func<string, Task<string>> fetchPage)
     {
         var token = "";
         for (var page = 0; page < MaxPages; page++)
         {
-            token = await take(token);
+            token = await fetchPage(token);
             if (token == "")
             {
                 return;

@@ -10,8 +10,8 @@ namespace Pryvd.Cli.Calling;
 /// </summary>
 internal static class PartLines
 {
-    private const int MostCharacters = 200;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private const int MaxLineLength = 200;
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Prints nothing if the component has no parts.</summary>
     public static async Task Print(Call call, Component component)
@@ -22,33 +22,33 @@ internal static class PartLines
             return;
         }
 
-        var words = await Task.WhenAll(parts.Select(part => IsWell(part) ? Task.FromResult("") : LastLine(call, part.Id)));
+        var lastLines = await Task.WhenAll(parts.Select(part => IsHealthy(part) ? Task.FromResult("") : LastLine(call, part.Id)));
         var table = new TextTable("PART", "STATE", "SINCE", "RESTARTS", "MEMORY", "PORTS", "DETAIL", "LAST LINE");
-        foreach (var (part, last) in parts.Zip(words))
+        foreach (var (part, last) in parts.Zip(lastLines))
         {
             table.Row(
-                part.Id, part.State, part.SinceMs == 0 ? "" : call.Output.Time(part.SinceMs), part.Restarts == 0 ? "" : $"{part.Restarts}", part.Memory == 0 ? "" : PresentFigures.Size(part.Memory),
-                ComponentText.Ports(part.Ports), part.Detail, last);
+                part.Id, part.State, part.SinceMs == 0 ? "" : call.Output.Time(part.SinceMs), part.Restarts == 0 ? "" : $"{part.Restarts}", part.Memory == 0 ? "" : CurrentMetrics.Size(part.Memory),
+                ComponentFormatter.Ports(part.Ports), part.Detail, last);
         }
 
         call.Terminal.Out.WriteLine();
         table.Print(call.Terminal);
     }
 
-    private static bool IsWell(Part part) => part.State is "healthy" or "done" or "stopped" or "pending" or ComponentText.Unknown;
+    private static bool IsHealthy(Part part) => part.State is "healthy" or "done" or "stopped" or "pending" or ComponentFormatter.Unknown;
 
     private static async Task<string> LastLine(Call call, string part)
     {
         try
         {
             var last = "";
-            using var stream = call.Daemon.Logs.ReadLogs(new ReadLogsRequest { Instance = part, Tail = 5 }, call.StreamOptions(Patience));
+            using var stream = call.Daemon.Logs.ReadLogs(new ReadLogsRequest { Instance = part, Tail = 5 }, call.StreamOptions(ReadTimeout));
             while (await stream.ResponseStream.MoveNext(call.Stop))
             {
                 last = stream.ResponseStream.Current.Lines.LastOrDefault(line => line.Stream != InstanceOutput.OwnStream && line.Text.Length > 0)?.Text.ToStringUtf8() ?? last;
             }
 
-            return Model.Clip.To(Visible.Line(last), MostCharacters);
+            return Model.Clip.To(Visible.Line(last), MaxLineLength);
         }
         catch (RpcException) when (!call.Stop.IsCancellationRequested)
         {

@@ -17,30 +17,30 @@ namespace Pryvd.Cli.Calling;
 internal sealed class ProjectCluster(Call call, string component, ComponentFiles? files, string node, AgentPaths paths) : ISuccessor
 {
     /// <summary>Nodes report their data to the leader only every few seconds.</summary>
-    private static readonly TimeSpan PlacePatience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan PlacementTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>Long, because large images may have to be downloaded.</summary>
-    private static readonly TimeSpan ReadyPatience = TimeSpan.FromMinutes(15);
-    private static readonly TimeSpan FailurePatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ReadyTimeout = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan FailureTimeout = TimeSpan.FromSeconds(10);
 
     private const string Failed = "failed";
 
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    private bool _isRefused;
+    private bool _isRejected;
 
     /// <exception cref="CliException">The cluster would run the component on another node, or not at all.</exception>
     public async Task PrepareAsync()
     {
-        for (var giveUp = Deadline.In(PlacePatience); ; await Task.Delay(Pace, call.Stop))
+        for (var deadline = Deadline.In(PlacementTimeout); ; await Task.Delay(PollInterval, call.Stop))
         {
             var plan = await PlanAsync();
-            if (plan.Decisions.Any(decision => decision.Instance == $"{component}/0" && decision.Node == node && decision.Reason.Contains(LeftHomes.Found, StringComparison.Ordinal)))
+            if (plan.Decisions.Any(decision => decision.Instance == $"{component}/0" && decision.Node == node && decision.Reason.Contains(ExistingHomes.DataOnNodeText, StringComparison.Ordinal)))
             {
                 return;
             }
 
-            if (giveUp.IsOver)
+            if (deadline.IsExpired)
             {
                 throw CliException.Failed($"The cluster would not run {component} on this node{(plan.Waits.Count > 0 ? $": {plan.Waits[0].Reason}" : "")}");
             }
@@ -62,10 +62,10 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         {
             await call.Write(request, options => call.Daemon.Components.ApplyComponentsAsync(request, options));
         }
-        catch (RpcException refusal) when (refusal.StatusCode is StatusCode.FailedPrecondition or StatusCode.Aborted or StatusCode.InvalidArgument)
+        catch (RpcException rejection) when (rejection.StatusCode is StatusCode.FailedPrecondition or StatusCode.Aborted or StatusCode.InvalidArgument)
         {
             // A component with this name is not ours, so it must not be removed during cleanup.
-            _isRefused = true;
+            _isRejected = true;
             throw;
         }
 
@@ -74,16 +74,16 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
 
     public async Task StartAsync()
     {
-        await ComponentChange.Ask(call, component, "restart");
+        await ComponentChange.Send(call, component, "restart");
 
         // Wait until the cluster no longer shows the status from before the restart.
-        for (var end = Deadline.In(FailurePatience); !end.IsOver && (await ComponentChange.Look(call, component)).Instances.Any(IsFilling);)
+        for (var end = Deadline.In(FailureTimeout); !end.IsExpired && (await ComponentChange.Get(call, component)).Instances.Any(IsFilling);)
         {
-            await Task.Delay(Pace, call.Stop);
+            await Task.Delay(PollInterval, call.Stop);
         }
     }
 
-    private static bool IsFilling(Instance instance) => instance.Detail.Contains(FilledHome.Filling, StringComparison.Ordinal);
+    private static bool IsFilling(Instance instance) => instance.Detail.Contains(TakeOverHome.Filling, StringComparison.Ordinal);
 
     /// <summary>
     /// Waits until the only thing that keeps the instance from starting is that its home is still being filled.
@@ -92,35 +92,35 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
     {
         Instance? instance = null;
         Deadline? failing = null;
-        for (var giveUp = Deadline.In(ReadyPatience); !giveUp.IsOver && failing is not { IsOver: true }; await Task.Delay(Pace, call.Stop))
+        for (var deadline = Deadline.In(ReadyTimeout); !deadline.IsExpired && failing is not { IsExpired: true }; await Task.Delay(PollInterval, call.Stop))
         {
             var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component, Parts = true }, options));
             instance = reply.Component.Instances.FirstOrDefault();
-            List<(string State, string Detail)> programs = instance switch
+            List<(string State, string Detail)> processes = instance switch
             {
                 null => [],
                 { PartStates.Count: 0 } => [(instance.State, instance.Detail)],
                 _ => [.. instance.PartStates.Select(part => (part.State, part.Detail))],
             };
-            if (programs.Count > 0 && programs.TrueForAll(program => program.Detail.Contains(FilledHome.Filling, StringComparison.Ordinal)))
+            if (processes.Count > 0 && processes.TrueForAll(process => process.Detail.Contains(TakeOverHome.Filling, StringComparison.Ordinal)))
             {
                 return;
             }
 
             // Tolerate a failure for a while, because a retry may succeed.
-            failing = programs.Exists(program => program.State == Failed && !program.Detail.Contains(FilledHome.Filling, StringComparison.Ordinal)) ? failing ?? Deadline.In(FailurePatience) : null;
+            failing = processes.Exists(process => process.State == Failed && !process.Detail.Contains(TakeOverHome.Filling, StringComparison.Ordinal)) ? failing ?? Deadline.In(FailureTimeout) : null;
         }
 
         throw CliException.Failed($"{component} cannot be made ready on this node{(instance is { Detail.Length: > 0 } ? $": {instance.Detail}" : "")}", "the project was not stopped; correct the file and try again");
     }
 
     /// <exception cref="CliException">The component does not become healthy; the message names what is missing.</exception>
-    public async Task UntilHealthyAsync()
+    public async Task WaitUntilHealthyAsync()
     {
         try
         {
             // A process without health checks counts as healthy as soon as it runs, but may exit shortly afterwards.
-            await new HealthyWait(call) { IsTakenBack = true, Lasting = TimeSpan.FromMilliseconds(UpdatePolicy.Default.HealthyForMs) }.Run(new Dictionary<string, long> { [component] = 0 });
+            await new HealthyWait(call) { RollsBackOnFailure = true, MinHealthyTime = TimeSpan.FromMilliseconds(UpdatePolicy.Default.HealthyForMs) }.Run(new Dictionary<string, long> { [component] = 0 });
         }
         catch (CliException failure)
         {
@@ -131,27 +131,27 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
 
     public async Task<bool> RemoveAsync()
     {
-        if (_isRefused)
+        if (_isRejected)
         {
             return true;
         }
 
-        using var lasting = call.Lasting();
-        if (lasting.Daemon.Probe() is not null && await new LeftRuns(paths.Data, new InstanceId(component, 0)).StopAsync())
+        using var cleanup = call.Uncancellable();
+        if (cleanup.Daemon.Probe() is not null && await new OrphanedRuns(paths.Data, new InstanceId(component, 0)).StopAsync())
         {
             return false;
         }
 
         try
         {
-            await lasting.Write((id, options) => lasting.Daemon.Components.DeleteComponentAsync(new DeleteComponentRequest { RequestId = id, Name = component }, options));
+            await cleanup.Write((id, options) => cleanup.Daemon.Components.DeleteComponentAsync(new DeleteComponentRequest { RequestId = id, Name = component }, options));
             while (true)
             {
-                await ComponentChange.Look(lasting, component);
-                await Task.Delay(Pace);
+                await ComponentChange.Get(cleanup, component);
+                await Task.Delay(PollInterval);
             }
         }
-        catch (RpcException gone) when (gone.StatusCode == StatusCode.NotFound)
+        catch (RpcException notFound) when (notFound.StatusCode == StatusCode.NotFound)
         {
             return true;
         }

@@ -21,37 +21,37 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
     /// <param name="others">Compose override files.</param>
     /// <exception cref="CliException">The file cannot be read, or does not describe a single instance that can replace the
     /// project.</exception>
-    public static async Task<ProjectFile> ReadAsync(Call call, Running running, string path, params string[] others)
+    public static async Task<ProjectFile> ReadAsync(Call call, ContainerSettingsLookup running, string path, params string[] others)
     {
         var text = await BoundedText.FromFile(path, ComposeFolder.MaxBytes, call.Stop);
-        if (UnitFiles.IsOne(text) || Crontab.IsOne(text))
+        if (UnitFiles.IsUnit(text) || Crontab.IsCrontab(text))
         {
             throw CliException.Failed(
-                $"{path} is {(UnitFiles.IsOne(text) ? "a systemd unit" : "a crontab")}, and only compose projects can be taken over.",
+                $"{path} is {(UnitFiles.IsUnit(text) ? "a systemd unit" : "a crontab")}, and only compose projects can be taken over.",
                 $"'pryvd component import {path}' converts it to a component, and docs/import.md explains how to migrate its data");
         }
 
         if (YamlTreeReader.Read(path, text).Documents.OfType<YamlMap>().Any(document => document.Find("component") is not null))
         {
-            var given = await ComponentFiles.Of(call, [(path, text)]);
-            var spec = SpecOf(given);
-            return new ProjectFile(spec.Name, spec, given);
+            var loaded = await ComponentFiles.FromTexts(call, [(path, text)]);
+            var spec = SpecOf(loaded);
+            return new ProjectFile(spec.Name, spec, loaded);
         }
 
         var (imported, secrets) = await ImportedAsync(call, path, text, running, others);
-        var files = await ComponentFiles.Of(call, [(Path.Combine(Path.GetDirectoryName(Path.GetFullPath(path))!, $"{imported.Name}.yaml"), imported.Yaml)]) with { Secrets = secrets };
+        var files = await ComponentFiles.FromTexts(call, [(Path.Combine(Path.GetDirectoryName(Path.GetFullPath(path))!, $"{imported.Name}.yaml"), imported.Yaml)]) with { Secrets = secrets };
         return new ProjectFile(imported.Name, SpecOf(files), files);
     }
 
     /// <summary>Uploads the component's artifacts and secrets.</summary>
-    public async Task GiveAsync(Call call)
+    public async Task UploadAsync(Call call)
     {
-        await new ArtifactUpload(call).Give(Files.Uploads);
-        await Files.Secrets.GiveAsync(call);
+        await new ArtifactUpload(call).Upload(Files.Uploads);
+        await Files.Secrets.UploadAsync(call);
     }
 
     /// <param name="project">The compose project name.</param>
-    public delegate IReadOnlyDictionary<string, ILookup<string, string>> Running(string project);
+    public delegate IReadOnlyDictionary<string, ILookup<string, string>> ContainerSettingsLookup(string project);
 
     /// <summary>
     /// Converts a compose file to a component and prints notes about differences in behaviour. The caller must upload the
@@ -59,22 +59,22 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
     /// </summary>
     /// <param name="running">Looks up the running containers during a take-over; otherwise null.</param>
     /// <exception cref="CliException">The file cannot be read.</exception>
-    public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportedAsync(Call call, string path, string text, Running? running, params string[] others)
+    public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportedAsync(Call call, string path, string text, ContainerSettingsLookup? running, params string[] others)
     {
         var (file, folder) = path == "-" ? ("standard input", ".") : (path, Path.GetDirectoryName(Path.GetFullPath(path))!);
-        var around = ComposeFolder.Of(call.Terminal.Environment, path, folder, others) with { IsTakenOver = running is not null, IsApplied = true };
-        if (running is not null && ComposeProject.Import(file, text, around) is { Fault: null } project && running(project.Name) is { Count: > 0 } containers)
+        var environment = ComposeFolder.CreateEnvironment(call.Terminal.Environment, path, folder, others) with { IsTakenOver = running is not null, IsApplied = true };
+        if (running is not null && ComposeProject.Import(file, text, environment) is { Fault: null } project && running(project.Name) is { Count: > 0 } containers)
         {
-            around = AsStarted(file, text, around, containers);
+            environment = AsStarted(file, text, environment, containers);
         }
 
-        var (imported, secrets) = await ProjectSecrets.OfAsync(call, around, known => ComposeProject.Import(file, text, known));
+        var (imported, secrets) = await ProjectSecrets.ImportAsync(call, environment, known => ComposeProject.Import(file, text, known));
         if (imported.Fault is { } fault)
         {
             throw CliException.Failed(fault.ToString());
         }
 
-        imported.Notes.ToList().ForEach(note => call.Terminal.Error.WriteLine(Visible.Of(note.ToString())));
+        imported.Notes.ToList().ForEach(note => call.Terminal.Error.WriteLine(Visible.Sanitize(note.ToString())));
         return (imported, secrets);
     }
 
@@ -83,11 +83,11 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
     /// file may be meant for something else.
     /// </summary>
     /// <exception cref="CliException">Some variables cannot be recovered from the containers.</exception>
-    private static ComposeSurroundings AsStarted(string file, string text, ComposeSurroundings around, IReadOnlyDictionary<string, ILookup<string, string>> containers)
+    private static ComposeEnvironment AsStarted(string file, string text, ComposeEnvironment environment, IReadOnlyDictionary<string, ILookup<string, string>> containers)
     {
-        var known = RunningVariables.Of(file, text, around, containers);
-        var whole = around with { Variable = name => known.Values.GetValueOrDefault(name) ?? around.Variable(name) };
-        return ComposeProject.Import(file, text, whole).Unset.Except(known.Unset).ToList() is not { Count: > 0 } unset ? whole : throw CliException.Failed(
+        var known = RunningVariables.Infer(file, text, environment, containers);
+        var completed = environment with { Variable = name => known.Values.GetValueOrDefault(name) ?? environment.Variable(name) };
+        return ComposeProject.Import(file, text, completed).Unset.Except(known.Unset).ToList() is not { Count: > 0 } unset ? completed : throw CliException.Failed(
             $"{string.Join(", ", unset)} {(unset.Count == 1 ? "has" : "have")} no value here, and the project's containers do not show what {(unset.Count == 1 ? "it was" : "they were")} when the project started. Nothing was stopped.",
             $"sudo drops exported variables: repeat this with 'sudo --preserve-env={string.Join(',', unset)}', or write {(unset.Count == 1 ? "it" : "them")} into the file .env beside the compose file (NAME= for an empty value)");
     }
@@ -95,7 +95,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
     private static ComponentSpec SpecOf(ComponentFiles files)
     {
         var read = files.Files.Select(file => new SpecFile(file.Name, file.Yaml, file.Artifacts.ToDictionary(
-            item => item.Key, item => new ArtifactFacts(item.Value.Sha256, item.Value.Size, item.Value.ImageId, item.Value.StopSignal), StringComparer.Ordinal)) { Templates = file.Templates });
+            item => item.Key, item => new ArtifactInfo(item.Value.Sha256, item.Value.Size, item.Value.ImageId, item.Value.StopSignal), StringComparer.Ordinal)) { Templates = file.Templates });
         return SpecFiles.Read([.. read]) switch
         {
             ({ Count: 0 }, var faults) => throw CliException.Failed(string.Join('\n', faults)),

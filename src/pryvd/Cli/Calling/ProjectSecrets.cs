@@ -20,45 +20,45 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
     public IEnumerable<string> Lines => Values.Keys.Select(key => $"+ secret {key} of {Component}");
 
     /// <param name="import">Converts the project to a component.</param>
-    public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> OfAsync(Call call, ComposeSurroundings around, Func<ComposeSurroundings, ImportedProject> import)
+    public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportAsync(Call call, ComposeEnvironment environment, Func<ComposeEnvironment, ImportedProject> import)
     {
-        var project = import(around);
+        var project = import(environment);
         if (project.Fault is not null)
         {
             return (project, None);
         }
 
-        var known = await KnownProject.OfAsync(call, project.Name);
-        project = import(known.Beside(around));
+        var known = await ExistingProject.LoadAsync(call, project.Name);
+        project = import(known.AddTo(environment));
         return (project, new ProjectSecrets(project.Name, project.Secrets.Where(secret => !known.HasSecret(secret.Key, secret.Value)).ToDictionary(StringComparer.Ordinal)));
     }
 
-    public async Task GiveAsync(Call call) => await new VarImporting(call).RunAsync(
+    public async Task UploadAsync(Call call) => await new VarBatchWriter(call).RunAsync(
         [.. Values.Select(item => new VarAssignment { Scope = ScopeOf(Component), Key = item.Key, Json = JsonValue.Create(item.Value).ToJsonString(), Secret = true })]);
 
     /// <summary>Deletes secrets that were replaced by a newer value and that no retained version of the component uses.</summary>
     /// <returns>One line for each deleted secret.</returns>
-    public async Task<IReadOnlyList<string>> ForgetAsync(Call call)
+    public async Task<IReadOnlyList<string>> DeleteUnusedAsync(Call call)
     {
         if (Component.Length == 0)
         {
             return [];
         }
 
-        var named = (await KnownProject.VersionsAsync(call, Component)).SelectMany(UnsetVariables.KeysOf).SelectMany(item => item.Names).ToHashSet(StringComparer.Ordinal);
+        var named = (await ExistingProject.VersionsAsync(call, Component)).SelectMany(UnsetVariables.KeysOf).SelectMany(item => item.Names).ToHashSet(StringComparer.Ordinal);
         var present = named.Select(WithoutNumber).ToHashSet(StringComparer.Ordinal);
         var known = await Pages.All(call, new ListVarsRequest { Scope = ScopeOf(Component) });
-        var left = known.Vars.Where(item => item.Secret && !named.Contains(item.Key) && present.Contains(WithoutNumber(item.Key))).Select(item => item.Key).ToList();
-        foreach (var key in left)
+        var unused = known.Vars.Where(item => item.Secret && !named.Contains(item.Key) && present.Contains(WithoutNumber(item.Key))).Select(item => item.Key).ToList();
+        foreach (var key in unused)
         {
             await call.Write((id, options) => call.Daemon.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = ScopeOf(Component), Key = key, RequestId = id }, options));
         }
 
-        return left.ConvertAll(key => $"- secret {key} of {Component}");
+        return unused.ConvertAll(key => $"- secret {key} of {Component}");
     }
 
     /// <summary>Removes the plan's waits that are caused only by these not yet uploaded secrets.</summary>
-    public PlanComponentsReply Without(PlanComponentsReply plan)
+    public PlanComponentsReply RemoveResolvedWaits(PlanComponentsReply plan)
     {
         foreach (var wait in plan.Waits.Where(wait => wait.Instance.StartsWith($"{Component}/", StringComparison.Ordinal) && wait.UnsetVariables.Count > 0).ToList())
         {
@@ -71,7 +71,7 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
         return plan;
     }
 
-    private static string ScopeOf(string component) => $"{VarScope.OfComponent(component)}";
+    private static string ScopeOf(string component) => $"{VarScope.ForComponent(component)}";
 
     private static string WithoutNumber(string key) => Number().Replace(key, "");
 

@@ -22,7 +22,7 @@ internal sealed class ProjectTakeOver : IDisposable
     private readonly LockFile _lock;
     private readonly PosixSignalRegistration _hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal => signal.Cancel = true);
 
-    private ProjectTakeOver(Call call, StatusReply node, TakeOverFolder folder, LockFile taken) => (_call, _node, Folder, _lock) = (call, node, folder, taken);
+    private ProjectTakeOver(Call call, StatusReply node, TakeOverFolder folder, LockFile lockFile) => (_call, _node, Folder, _lock) = (call, node, folder, lockFile);
 
     public TakeOverFolder Folder { get; }
 
@@ -46,7 +46,7 @@ internal sealed class ProjectTakeOver : IDisposable
         }
 
         var folder = new TakeOverFolder(node.DataFolder);
-        return folder.TryTake() is { } taken ? new ProjectTakeOver(call, node, folder, taken)
+        return folder.TryLock() is { } lockFile ? new ProjectTakeOver(call, node, folder, lockFile)
             : throw new CliException(ExitCode.Conflict, "Another take-over is under way on this node.", $"'tail -f {folder.Log}' follows it");
     }
 
@@ -61,13 +61,13 @@ internal sealed class ProjectTakeOver : IDisposable
     /// <param name="component">The component that replaces the project.</param>
     /// <param name="files">Null if the component may already have been applied.</param>
     /// <param name="copy">Passed on to <see cref="TakeOver"/>.</param>
-    public TakeOver Of(ProjectEngine engine, string component, ComponentFiles? files, Func<bool, Task> copy) => new(
-        Folder, engine, new FilledHome(Paths, _node.ClusterId, new InstanceId(component, 0)), new ProjectCluster(_call, component, files, _node.Node, Paths), copy, Say);
+    public TakeOver CreateTakeOver(ProjectEngine engine, string component, ComponentFiles? files, Func<bool, Task> copy) => new(
+        Folder, engine, new TakeOverHome(Paths, _node.ClusterId, new InstanceId(component, 0)), new ProjectCluster(_call, component, files, _node.Node, Paths), copy, Log);
 
     /// <summary>Writes a progress line to the terminal, and to a log file in case the terminal disconnects.</summary>
-    public void Say(string text)
+    public void Log(string text)
     {
-        var line = Visible.Of(Sentence.Of(text));
+        var line = Visible.Sanitize(Sentence.WithPeriod(text));
         if (!_call.Output.IsJson)
         {
             _call.Terminal.Out.WriteLine(line);

@@ -15,7 +15,7 @@ internal static class Question
             return;
         }
 
-        if (!call.Terminal.CanAsk)
+        if (!call.Terminal.CanPrompt)
         {
             throw CliException.Usage($"{what} This needs confirmation, and there is no terminal to ask on.", "add --yes when you are sure");
         }

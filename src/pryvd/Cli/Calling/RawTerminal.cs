@@ -16,7 +16,7 @@ internal sealed class RawTerminal : IDisposable
     private const nuint GetSize = 0x5413;
 
     /// <summary>Terminal types that most machines and images know. Newer terminals are compatible with xterm.</summary>
-    private static readonly string[] Known = ["xterm", "xterm-256color", "screen", "screen-256color", "tmux", "tmux-256color", "linux", "vt100", "vt220", "ansi", "dumb"];
+    private static readonly string[] CommonTypes = ["xterm", "xterm-256color", "screen", "screen-256color", "tmux", "tmux-256color", "linux", "vt100", "vt220", "ansi", "dumb"];
 
     private readonly IDisposable _mode;
 
@@ -41,7 +41,7 @@ internal sealed class RawTerminal : IDisposable
     }
 
     /// <summary>Returns the TERM value to give to the remote process.</summary>
-    public static string TypeOf(string? term) => Known.Contains(term) ? term! : "xterm-256color";
+    public static string TypeOf(string? term) => CommonTypes.Contains(term) ? term! : "xterm-256color";
 
     public void Dispose() => _mode.Dispose();
 
@@ -53,27 +53,27 @@ internal sealed class RawTerminal : IDisposable
     [UnsupportedOSPlatform("windows")]
     private sealed class Mode : IDisposable
     {
-        private const int WhenShown = 1;
+        private const int AfterDrain = 1;
 
         // Larger than struct termios in any C library.
-        private const int RecordBytes = 256;
+        private const int TermiosBytes = 256;
 
-        private readonly byte[] _before = new byte[RecordBytes];
+        private readonly byte[] _original = new byte[TermiosBytes];
         private readonly PosixSignalRegistration _resized;
 
         public Mode(Action resized)
         {
-            _ = Read(StandardInput, _before);
-            var raw = _before.ToArray();
+            _ = Read(StandardInput, _original);
+            var raw = _original.ToArray();
             MakeRaw(raw);
-            _ = Write(StandardInput, WhenShown, raw);
+            _ = Write(StandardInput, AfterDrain, raw);
             _resized = PosixSignalRegistration.Create(PosixSignal.SIGWINCH, _ => resized());
         }
 
         public void Dispose()
         {
             _resized.Dispose();
-            _ = Write(StandardInput, WhenShown, _before);
+            _ = Write(StandardInput, AfterDrain, _original);
         }
 
         [DllImport(Library, EntryPoint = "tcgetattr")]

@@ -11,12 +11,12 @@ internal static class Report
         if (failure.Message != "")
         {
             // A message may have several lines, one for each fault.
-            Problems(terminal, failure.Message.Split('\n'));
+            Errors(terminal, failure.Message.Split('\n'));
         }
 
         if (failure.Hint is { } hint)
         {
-            terminal.Error.WriteLine("hint: " + Visible.Of(hint));
+            terminal.Error.WriteLine("hint: " + Visible.Sanitize(hint));
         }
 
         if (withJson && failure.Message != "")
@@ -29,13 +29,13 @@ internal static class Report
         return failure.ExitCode;
     }
 
-    public static void Problems(Terminal terminal, IEnumerable<string> problems)
+    public static void Errors(Terminal terminal, IEnumerable<string> errors)
     {
-        foreach (var problem in problems)
+        foreach (var error in errors)
         {
-            terminal.Error.WriteLine(terminal.ErrorPriority + "error: " + Visible.Of(problem));
+            terminal.Error.WriteLine(terminal.ErrorPriority + "error: " + Visible.Sanitize(error));
         }
     }
 
-    public static void Note(Terminal terminal, string text) => terminal.Error.WriteLine("note: " + Visible.Of(text));
+    public static void Note(Terminal terminal, string text) => terminal.Error.WriteLine("note: " + Visible.Sanitize(text));
 }

@@ -20,7 +20,7 @@ internal static class RetryRule
         var pushback = PushbackOf(failure);
         return failure.StatusCode switch
         {
-            _ when LostCall.Is(failure) => wasReached ? TimeSpan.Zero : null,
+            _ when ConnectionFailure.Is(failure) => wasReached ? TimeSpan.Zero : null,
             StatusCode.Unavailable => pushback is null ? TimeSpan.Zero : NotNegative(pushback.Value),
             StatusCode.Aborted when pushback is not null => NotNegative(pushback.Value),
             _ => null,
@@ -28,7 +28,7 @@ internal static class RetryRule
     }
 
     /// <summary>Returns whether a broken stream may be reopened. This includes a disconnect for reading too slowly.</summary>
-    public static bool IsPassing(RpcException failure, bool wasReached, CancellationToken stop) => !stop.IsCancellationRequested
+    public static bool IsTransient(RpcException failure, bool wasReached, CancellationToken stop) => !stop.IsCancellationRequested
         && (failure.StatusCode is StatusCode.ResourceExhausted or StatusCode.Aborted or StatusCode.Cancelled || Wait(failure, wasReached) is not null);
 
     private static TimeSpan? NotNegative(int milliseconds) => milliseconds < 0 ? null : TimeSpan.FromMilliseconds(milliseconds);

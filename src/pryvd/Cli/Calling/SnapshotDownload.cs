@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Calling;
 internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
 {
     // Maximum time between two chunks. The download as a whole has no timeout.
-    private static readonly TimeSpan _silence = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan _idleTimeout = TimeSpan.FromSeconds(60);
 
     private readonly string _temporary = path + ".tmp";
 
@@ -20,14 +20,14 @@ internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
         }
 
         // Open the stream before creating the file, so that no file appears if no daemon is running.
-        using var silence = CancellationTokenSource.CreateLinkedTokenSource(call.Stop);
-        silence.CancelAfter(call.Timeout ?? _silence);
-        using var stream = call.Daemon.Snapshots.SaveSnapshot(new SaveSnapshotRequest(), new CallOptions(cancellationToken: silence.Token));
+        using var idle = CancellationTokenSource.CreateLinkedTokenSource(call.Stop);
+        idle.CancelAfter(call.Timeout ?? _idleTimeout);
+        using var stream = call.Daemon.Snapshots.SaveSnapshot(new SaveSnapshotRequest(), new CallOptions(cancellationToken: idle.Token));
         try
         {
-            return await Receive(stream.ResponseStream, silence);
+            return await Receive(stream.ResponseStream, idle);
         }
-        catch (Exception e) when (silence.IsCancellationRequested && !call.Stop.IsCancellationRequested && e is RpcException or OperationCanceledException)
+        catch (Exception e) when (idle.IsCancellationRequested && !call.Stop.IsCancellationRequested && e is RpcException or OperationCanceledException)
         {
             throw CliException.Failed("The daemon stopped sending the snapshot; nothing was written.", "allow more time with --timeout");
         }
@@ -37,13 +37,13 @@ internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
         }
     }
 
-    private async Task<long> Receive(IAsyncStreamReader<SnapshotChunk> chunks, CancellationTokenSource silence)
+    private async Task<long> Receive(IAsyncStreamReader<SnapshotChunk> chunks, CancellationTokenSource idle)
     {
         long received = 0;
         long total = -1;
-        while (await chunks.MoveNext(silence.Token))
+        while (await chunks.MoveNext(idle.Token))
         {
-            silence.CancelAfter(call.Timeout ?? _silence);
+            idle.CancelAfter(call.Timeout ?? _idleTimeout);
             var chunk = chunks.Current;
             if (chunk.Offset != received)
             {
@@ -67,7 +67,7 @@ internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
 
     private async Task Append(SnapshotChunk chunk, bool isFirst)
     {
-        await using var stream = new FileStream(_temporary, ClosedFile.ToWrite(isFirst ? FileMode.Create : FileMode.Append));
+        await using var stream = new FileStream(_temporary, PrivateFile.WriteOptions(isFirst ? FileMode.Create : FileMode.Append));
         await stream.WriteAsync(chunk.Data.Memory, call.Stop);
     }
 

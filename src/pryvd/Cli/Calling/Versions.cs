@@ -16,5 +16,5 @@ internal static class Versions
     public static ComponentVersion Find(GetComponentHistoryReply history, string component, long version) =>
         history.Versions.FirstOrDefault(item => item.Version == version)
         ?? throw new CliException(
-            ExitCode.NotFound, $"Version {version} of {Visible.Of(component)} is not kept; 'pryvd component history {Visible.Of(component)}' shows those that are.");
+            ExitCode.NotFound, $"Version {version} of {Visible.Sanitize(component)} is not kept; 'pryvd component history {Visible.Sanitize(component)}' shows those that are.");
 }

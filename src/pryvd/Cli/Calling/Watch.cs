@@ -12,11 +12,11 @@ namespace Pryvd.Cli.Calling;
 /// <param name="isQuiet">Suppresses notes about disconnects, because a parallel watch reports them.</param>
 internal sealed class Watch(Call call, bool isQuiet = false)
 {
-    private static readonly TimeSpan RefusalComesWithin = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RejectionWindow = TimeSpan.FromMilliseconds(100);
 
-    private readonly Deadline? _end = call.GivenTimeout is { } given ? Deadline.In(given) : null;
-    private long? _silentSince;
-    private RpcException? _break;
+    private readonly Deadline? _deadline = call.ExplicitTimeout is { } explicitTimeout ? Deadline.In(explicitTimeout) : null;
+    private long? _disconnectedSince;
+    private RpcException? _lastFailure;
     private bool _wasReached;
 
     /// <param name="open">Opens the stream after a position.</param>
@@ -31,9 +31,9 @@ internal sealed class Watch(Call call, bool isQuiet = false)
         {
             try
             {
-                using var stream = open(position, call.StreamOptions(_end?.Left));
+                using var stream = open(position, call.StreamOptions(_deadline?.Remaining));
                 var next = stream.ResponseStream.MoveNext(call.Stop);
-                await Begin(next, stream.ResponseHeadersAsync);
+                await WaitForStart(next, stream.ResponseHeadersAsync);
                 for (; await next; next = stream.ResponseStream.MoveNext(call.Stop))
                 {
                     attempt = 0;
@@ -43,66 +43,66 @@ internal sealed class Watch(Call call, bool isQuiet = false)
             }
             catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded && IsOver)
             {
-                if (_wasReached && _break is null)
+                if (_wasReached && _lastFailure is null)
                 {
                     return;
                 }
 
-                throw _break ?? e;
+                throw _lastFailure ?? e;
             }
-            catch (RpcException e) when (MayGoOn(e))
+            catch (RpcException e) when (CanRetry(e))
             {
-                Broken(e);
+                OnDisconnected(e);
             }
 
-            await Task.Delay(RetryPause.Delay(attempt, Random.Shared.NextDouble()), call.Terminal.Clock, call.Stop);
+            await Task.Delay(RetryBackoff.Delay(attempt, Random.Shared.NextDouble()), call.Terminal.Clock, call.Stop);
         }
     }
 
     // Allow a margin, because the gRPC deadline may expire slightly earlier than this clock indicates.
-    private bool IsOver => _end?.Left <= TimeSpan.FromMilliseconds(50);
+    private bool IsOver => _deadline?.Remaining <= TimeSpan.FromMilliseconds(50);
 
     /// <summary>
     /// Waits briefly to see whether the watch was accepted. A rejected call also returns headers, but its first read fails
     /// immediately.
     /// </summary>
-    private async Task Begin(Task first, Task headers)
+    private async Task WaitForStart(Task first, Task headers)
     {
         await headers;
-        await Task.WhenAny(first, Task.Delay(RefusalComesWithin, call.Terminal.Clock, call.Stop));
+        await Task.WhenAny(first, Task.Delay(RejectionWindow, call.Terminal.Clock, call.Stop));
         if (!first.IsFaulted)
         {
-            Reached();
+            OnConnected();
         }
     }
 
-    private void Reached()
+    private void OnConnected()
     {
         _wasReached = true;
-        if (_silentSince is not null && !isQuiet)
+        if (_disconnectedSince is not null && !isQuiet)
         {
             Report.Note(call.Terminal, "the daemon is back; resuming.");
         }
 
-        (_silentSince, _break) = (null, null);
+        (_disconnectedSince, _lastFailure) = (null, null);
     }
 
-    private bool MayGoOn(RpcException e)
+    private bool CanRetry(RpcException e)
     {
-        var silence = _silentSince is { } since ? call.Terminal.Clock.GetElapsedTime(since) : TimeSpan.Zero;
-        return RetryRule.IsPassing(e, _wasReached, call.Stop) && !IsOver && (call.Timeout is not { } patience || silence < patience);
+        var downtime = _disconnectedSince is { } since ? call.Terminal.Clock.GetElapsedTime(since) : TimeSpan.Zero;
+        return RetryRule.IsTransient(e, _wasReached, call.Stop) && !IsOver && (call.Timeout is not { } timeout || downtime < timeout);
     }
 
-    private void Broken(RpcException e)
+    private void OnDisconnected(RpcException e)
     {
-        if (_silentSince is null && !isQuiet)
+        if (_disconnectedSince is null && !isQuiet)
         {
-            var patience = call.Timeout is { } timeout ? $"for {DurationText.Of(timeout)}" : "until Ctrl-C";
-            var reason = LostCall.Is(e) ? "lost the connection to the daemon" : e.Status.Detail;
-            Report.Note(call.Terminal, $"the watch was interrupted ({reason}); retrying {patience}.");
+            var retryPeriod = call.Timeout is { } timeout ? $"for {DurationText.Format(timeout)}" : "until Ctrl-C";
+            var reason = ConnectionFailure.Is(e) ? "lost the connection to the daemon" : e.Status.Detail;
+            Report.Note(call.Terminal, $"the watch was interrupted ({reason}); retrying {retryPeriod}.");
         }
 
-        _break = e;
-        _silentSince ??= call.Terminal.Clock.GetTimestamp();
+        _lastFailure = e;
+        _disconnectedSince ??= call.Terminal.Clock.GetTimestamp();
     }
 }

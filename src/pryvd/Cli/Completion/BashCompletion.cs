@@ -6,14 +6,14 @@ namespace Pryvd.Cli.Completion;
 /// </summary>
 internal static class BashCompletion
 {
-    public static string Script(CompletionWords words) => ShellText.Script(
+    public static string Script(CompletionModel words) => ShellText.Script(
         "# bash completion for pryvd: source <(pryvd completion bash)",
         words,
-        place => $"commands='{Texts(place.Commands)}'; options='{Texts(place.Options)}'",
+        scope => $"commands='{Join(scope.Commands)}'; options='{Join(scope.Options)}'",
         list => $"'{list}'",
         Walk);
 
-    private static string Texts(IEnumerable<CompletionWords.Word> words) => string.Join(' ', words.Select(word => word.Text));
+    private static string Join(IEnumerable<CompletionModel.Word> words) => string.Join(' ', words.Select(word => word.Text));
 
     private const string Walk = $$"""
         _pryvd() {

@@ -46,33 +46,33 @@ internal static class FishCompletion
 
         """;
 
-    public static string Script(CompletionWords words)
+    public static string Script(CompletionModel words)
     {
         var script = new StringBuilder(Head);
-        var valued = words.Places.SelectMany(place => place.Options).Where(word => word.Names is not null).Select(word => word.Text).Distinct();
+        var valued = words.Scopes.SelectMany(scope => scope.Options).Where(word => word.Names is not null).Select(word => word.Text).Distinct();
         script.Append($"set -g __pryvd_valued {string.Join(' ', valued)}\n");
-        foreach (var place in words.Places)
+        foreach (var scope in words.Scopes)
         {
-            Place(script, place);
+            AppendScope(script, scope);
         }
 
         return script.ToString();
     }
 
-    private static void Place(StringBuilder script, CompletionWords.Place place)
+    private static void AppendScope(StringBuilder script, CompletionModel.CommandScope scope)
     {
-        foreach (var word in place.Commands)
+        foreach (var word in scope.Commands)
         {
-            script.Append($"complete -c pryvd -n \"__pryvd_at '{place.Path}' 0\" -a {word.Text} -d '{ShellText.Quoted(word.Description)}'\n");
+            script.Append($"complete -c pryvd -n \"__pryvd_at '{scope.Path}' 0\" -a {word.Text} -d '{ShellText.Quoted(word.Description)}'\n");
         }
 
-        foreach (var (index, kind) in place.Takes.Index().Where(item => item.Item != NameKinds.None))
+        foreach (var (index, kind) in scope.Takes.Index().Where(item => item.Item != NameKinds.None))
         {
-            var orMore = index == place.Takes.Count - 1 ? " more" : "";
-            script.Append($"complete -c pryvd -n \"__pryvd_at '{place.Path}' {index}{orMore}\"{Offer(kind)}\n");
+            var orMore = index == scope.Takes.Count - 1 ? " more" : "";
+            script.Append($"complete -c pryvd -n \"__pryvd_at '{scope.Path}' {index}{orMore}\"{Offer(kind)}\n");
         }
 
-        foreach (var word in place.Options)
+        foreach (var word in scope.Options)
         {
             var value = word switch
             {
@@ -81,7 +81,7 @@ internal static class FishCompletion
                 _ => $" -r{Offer(word.Names)}",
             };
             var name = word.Text.StartsWith("--", StringComparison.Ordinal) ? $"-l {word.Text[2..]}" : $"-s {word.Text[1..]}";
-            script.Append($"complete -c pryvd -n \"__pryvd_at '{place.Path}'\" {name}{value} -d '{ShellText.Quoted(word.Description)}'\n");
+            script.Append($"complete -c pryvd -n \"__pryvd_at '{scope.Path}'\" {name}{value} -d '{ShellText.Quoted(word.Description)}'\n");
         }
     }
 

@@ -25,8 +25,8 @@ internal static class NameKinds
 
     /// <param name="verb">Path of the verb, such as "context use".</param>
     /// <param name="symbol">The option, or empty for an argument.</param>
-    /// <param name="word">The value's placeholder in the help.</param>
-    public static string Of(string verb, string symbol, string? word) => (word, verb, symbol) switch
+    /// <param name="placeholder">The value's placeholder in the help.</param>
+    public static string Classify(string verb, string symbol, string? placeholder) => (placeholder, verb, symbol) switch
     {
         ("FILE" or "PATH" or "DIR" or "PLACE", _, _) => Files,
         ("COMPONENT" or "COMPONENT=COUNT" or "C", _, _) => Components,

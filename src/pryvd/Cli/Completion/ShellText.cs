@@ -4,7 +4,7 @@ namespace Pryvd.Cli.Completion;
 internal static class ShellText
 {
     /// <summary>Environment that keeps ssh from prompting for a password during tab completion.</summary>
-    public const string Silently = "SSH_ASKPASS=false SSH_ASKPASS_REQUIRE=force";
+    public const string NoPasswordPrompt = "SSH_ASKPASS=false SSH_ASKPASS_REQUIRE=force";
 
     /// <summary>
     /// Builds the script for bash or zsh: functions for the words of each command, the values of options and the names from the
@@ -14,22 +14,22 @@ internal static class ShellText
     /// <param name="offers">Formats the assignment of a command's subcommands and options.</param>
     /// <param name="list">Formats a list of words for the shell.</param>
     /// <param name="walk">The shell-specific completion function.</param>
-    public static string Script(string head, CompletionWords words, Func<CompletionWords.Place, string> offers, Func<string, string> list, string walk) => $$"""
+    public static string Script(string head, CompletionModel words, Func<CompletionModel.CommandScope, string> offers, Func<string, string> list, string walk) => $$"""
         {{head}}
         _pryvd_words() {
           case "$1" in
-        {{string.Concat(words.Places.Select(place => $"    '{place.Path}') {offers(place)}; takes=({string.Join(' ', place.Takes)}) ;;\n"))}}    *) return 1 ;;
+        {{string.Concat(words.Scopes.Select(scope => $"    '{scope.Path}') {offers(scope)}; takes=({string.Join(' ', scope.Takes)}) ;;\n"))}}    *) return 1 ;;
           esac
         }
         _pryvd_values() {
           case "$1 $2" in
-        {{Valued(words, list)}}    *) return 1 ;;
+        {{OptionValueCases(words, list)}}    *) return 1 ;;
           esac
         }
         _pryvd_names() {
           local program="$1"
           shift
-          export {{Silently}}
+          export {{NoPasswordPrompt}}
           eval "$program {{NameKinds.Verb}} --timeout 2s \"\$@\"" 2>/dev/null </dev/null
         }
         {{walk}}
@@ -40,9 +40,9 @@ internal static class ShellText
     /// common meaning as a wildcard.
     /// </summary>
     /// <param name="list">Formats a list of words for the shell.</param>
-    private static string Valued(CompletionWords words, Func<string, string> list)
+    private static string OptionValueCases(CompletionModel words, Func<string, string> list)
     {
-        var all = words.Places.SelectMany(place => place.Options.Where(word => word.Names is not null).Select(word => (place.Path, word.Text, Does: Does(word, list)))).ToList();
+        var all = words.Scopes.SelectMany(scope => scope.Options.Where(word => word.Names is not null).Select(word => (scope.Path, word.Text, Does: Does(word, list)))).ToList();
         var usual = all.GroupBy(item => item.Text).ToDictionary(group => group.Key, group => group.CountBy(item => item.Does).MaxBy(does => does.Value).Key);
         return string.Concat(all.Where(item => item.Does != usual[item.Text]).Select(item => $"    '{item.Path} {item.Text}') {item.Does} ;;\n"))
             + string.Concat(usual.OrderBy(item => item.Key, StringComparer.Ordinal).Select(item => $"    *' {item.Key}') {item.Value} ;;\n"));
@@ -51,11 +51,11 @@ internal static class ShellText
     /// <summary>A short description for single quotes, without characters that the shell would interpret.</summary>
     public static string Quoted(string description)
     {
-        const int longest = 70;
+        const int maxLength = 70;
         var plain = description.Replace("'", "", StringComparison.Ordinal).Replace(':', ',').Replace('\\', ' ').Replace('[', '(').Replace(']', ')');
-        return plain.Length <= longest ? plain : plain[..longest].TrimEnd() + "…";
+        return plain.Length <= maxLength ? plain : plain[..maxLength].TrimEnd() + "…";
     }
 
-    private static string Does(CompletionWords.Word word, Func<string, string> list) =>
+    private static string Does(CompletionModel.Word word, Func<string, string> list) =>
         word.Values.Count > 0 ? $"values={list(string.Join(' ', word.Values))}" : $"names={word.Names}";
 }

@@ -11,7 +11,7 @@ namespace Pryvd.Cli.Contexts;
 /// <param name="Port">Null for ssh's default.</param>
 internal sealed partial record ContextAddress(string Socket, string? Host = null, string? User = null, int? Port = null)
 {
-    public const string Forms = "ssh://[USER@]HOST[:PORT][/SOCKET], or the path of a socket";
+    public const string Syntax = "ssh://[USER@]HOST[:PORT][/SOCKET], or the path of a socket";
 
     /// <summary>Returns null if the text is neither a socket path nor an ssh URL.</summary>
     public static ContextAddress? Parse(string text)

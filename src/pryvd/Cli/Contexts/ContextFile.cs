@@ -38,9 +38,9 @@ internal sealed class ContextFile
             var addresses = root["contexts"]!.AsObject().ToDictionary(item => item.Key, item => item.Value!.GetValue<string>());
             return new ContextFile(path, root["current"]!.GetValue<string>(), new SortedDictionary<string, string>(addresses, StringComparer.Ordinal));
         }
-        catch (Exception damage) when (damage is JsonException or InvalidOperationException or NullReferenceException)
+        catch (Exception failure) when (failure is JsonException or InvalidOperationException or NullReferenceException)
         {
-            throw CliException.Failed($"{path} is not a valid context file: {damage.Message}", "delete it and add the contexts again; --socket works without it");
+            throw CliException.Failed($"{path} is not a valid context file: {failure.Message}", "delete it and add the contexts again; --socket works without it");
         }
     }
 
@@ -49,7 +49,7 @@ internal sealed class ContextFile
         var path = _path ?? throw CliException.Failed("There is no home folder to keep contexts in: HOME is not set.");
         DurableFile.CreateFolder(Path.GetDirectoryName(path)!);
         var text = new JsonObject { ["current"] = Current, ["contexts"] = new JsonObject(Addresses.Select(item => KeyValuePair.Create(item.Key, (JsonNode?)item.Value))) };
-        DurableFile.Write(path, Encoding.UTF8.GetBytes(text.ToJsonString(new JsonSerializerOptions { WriteIndented = true }) + "\n"), ClosedFile.Owner);
+        DurableFile.Write(path, Encoding.UTF8.GetBytes(text.ToJsonString(new JsonSerializerOptions { WriteIndented = true }) + "\n"), PrivateFile.Owner);
     }
 
     /// <exception cref="CliException">No context has this name.</exception>
@@ -60,11 +60,11 @@ internal sealed class ContextFile
             return new ContextAddress(DaemonOptions.DefaultSocket);
         }
 
-        return Addresses.TryGetValue(name, out var text) && ContextAddress.Parse(text) is { } address ? address : throw Unknown(name);
+        return Addresses.TryGetValue(name, out var text) && ContextAddress.Parse(text) is { } address ? address : throw NotFound(name);
     }
 
-    public CliException Unknown(string name) => new(
-        ExitCode.NotFound, $"There is no context '{Printing.Visible.Of(name)}'.{Model.Nearest.Hint(name, Addresses.Keys.Append(Default))}", "'pryvd context list' shows the contexts; 'pryvd context add' creates one");
+    public CliException NotFound(string name) => new(
+        ExitCode.NotFound, $"There is no context '{Printing.Visible.Sanitize(name)}'.{Model.SpellingSuggestion.Hint(name, Addresses.Keys.Append(Default))}", "'pryvd context list' shows the contexts; 'pryvd context add' creates one");
 
     private static string? PathOf(Terminal terminal)
     {

@@ -3,10 +3,10 @@ using System.Diagnostics;
 namespace Pryvd.Cli.Contexts;
 
 /// <summary>Exposes the standard input and output of a process as one stream. Disposing the stream kills the process.</summary>
-internal sealed class ProcessStream(Process program) : Stream
+internal sealed class ProcessStream(Process process) : Stream
 {
-    private readonly Stream _from = program.StandardOutput.BaseStream;
-    private readonly Stream _to = program.StandardInput.BaseStream;
+    private readonly Stream _from = process.StandardOutput.BaseStream;
+    private readonly Stream _to = process.StandardInput.BaseStream;
     private int _isClosed;
 
     public override bool CanRead => true;
@@ -54,8 +54,8 @@ internal sealed class ProcessStream(Process program) : Stream
     {
         if (disposing && Interlocked.Exchange(ref _isClosed, 1) == 0)
         {
-            program.Kill();
-            program.Dispose();
+            process.Kill();
+            process.Dispose();
         }
 
         base.Dispose(disposing);

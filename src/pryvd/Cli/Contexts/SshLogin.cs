@@ -10,18 +10,18 @@ internal static class SshLogin
     /// <summary>The line that the remote command prints first.</summary>
     public const string Ready = "pryvd-is-connected";
 
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan NoticeDelay = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns once the connection is ready. Prompts and errors of ssh go to the terminal.</summary>
     /// <param name="ssh">The newly started process, which is killed on timeout or cancellation.</param>
     /// <param name="timeout">Null to wait as long as ssh does, which may include a prompt.</param>
-    /// <param name="isThere">An additional check after the login.</param>
+    /// <param name="isReady">An additional check after the login.</param>
     /// <exception cref="CliException">The connection could not be established.</exception>
-    public static void Wait(Process ssh, string host, Terminal terminal, TimeSpan? timeout, Func<bool> isThere, CancellationToken stop)
+    public static void Wait(Process ssh, string host, Terminal terminal, TimeSpan? timeout, Func<bool> isReady, CancellationToken stop)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
         end.CancelAfter(timeout ?? Timeout.InfiniteTimeSpan);
-        if (Reaches(ssh, () => Report.Note(terminal, $"ssh has not reached {host} yet; Ctrl-C ends the wait."), end.Token) && isThere())
+        if (WaitForLogin(ssh, () => Report.Note(terminal, $"ssh has not reached {host} yet; Ctrl-C ends the wait."), end.Token) && isReady())
         {
             return;
         }
@@ -32,18 +32,18 @@ internal static class SshLogin
             : CliException.Failed($"ssh cannot reach {host}, or may not forward to a socket there; see its error above.", $"see whether 'ssh {host} pryvd status' works");
     }
 
-    private static bool Reaches(Process ssh, Action sayWaiting, CancellationToken end)
+    private static bool WaitForLogin(Process ssh, Action reportWaiting, CancellationToken end)
     {
-        using var giveUp = end.Register(ssh.Kill);
-        using var waiting = new Timer(_ => sayWaiting(), null, Silence, Timeout.InfiniteTimeSpan);
-        return SaysReady(ssh.StandardOutput.BaseStream);
+        using var killOnCancel = end.Register(ssh.Kill);
+        using var waiting = new Timer(_ => reportWaiting(), null, NoticeDelay, Timeout.InfiniteTimeSpan);
+        return ReadUntilReady(ssh.StandardOutput.BaseStream);
     }
 
     /// <summary>
     /// Reads up to the ready line. A login may first print a banner, possibly without a newline, such as an escape sequence for
     /// the window title. Bytes after the ready line belong to the connection and are not consumed.
     /// </summary>
-    private static bool SaysReady(Stream output)
+    private static bool ReadUntilReady(Stream output)
     {
         // Only the end of each line is kept.
         var line = new StringBuilder();

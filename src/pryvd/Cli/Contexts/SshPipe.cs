@@ -62,7 +62,7 @@ internal sealed class SshPipe : IDisposable
             .. _to.User is { } user ? ["-l", user] : Array.Empty<string>(),
             "--", _to.Host!, $"echo {SshLogin.Ready}; exec pryvd {Verb} --socket '{_to.Socket.Replace("'", @"'\''", StringComparison.Ordinal)}'",
         ];
-        var start = new ProcessStartInfo(Program(), arguments) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(FindSsh(), arguments) { RedirectStandardInput = true, RedirectStandardOutput = true };
         if (OperatingSystem.IsWindows())
         {
             // Keep Ctrl-C from reaching ssh, because the CLI may still need to call the daemon before it exits.
@@ -80,5 +80,5 @@ internal sealed class SshPipe : IDisposable
     }
 
     /// <summary>Returns the first ssh in PATH. On Windows, the system resolves the name itself.</summary>
-    private string Program() => (_terminal.Environment("PATH") ?? "").Split(Path.PathSeparator).Select(folder => Path.Combine(folder, "ssh")).FirstOrDefault(File.Exists) ?? "ssh";
+    private string FindSsh() => (_terminal.Environment("PATH") ?? "").Split(Path.PathSeparator).Select(folder => Path.Combine(folder, "ssh")).FirstOrDefault(File.Exists) ?? "ssh";
 }

@@ -10,13 +10,13 @@ namespace Pryvd.Cli.Contexts;
 internal sealed class SshTunnel : IDisposable
 {
     /// <summary>The remote command exits when its input closes, so nothing is left behind however the CLI exits.</summary>
-    private const string Far = $"echo {SshLogin.Ready}; exec cat";
+    private const string RemoteCommand = $"echo {SshLogin.Ready}; exec cat";
 
     /// <summary>
     /// Starts ssh with SIGINT ignored, because the CLI may still need to call the daemon after Ctrl-C. The options override user
     /// settings under which ssh would run no command; OpenSSH before 8.7 does not know them.
     /// </summary>
-    private const string Run = """
+    private const string LaunchScript = """
         trap '' INT
         case $(ssh -V 2>&1) in
           OpenSSH_[1-7].*|OpenSSH_8.[0-6]*) ;;
@@ -50,12 +50,12 @@ internal sealed class SshTunnel : IDisposable
             .. to.User is { } user ? ["-l", user] : Array.Empty<string>(),
             "--", to.Host!,
         ];
-        _ssh = Start(Run, ["-T", .. Settings.SelectMany(setting => new[] { "-o", setting }), .. _to, Far]);
+        _ssh = Start(LaunchScript, ["-T", .. Settings.SelectMany(setting => new[] { "-o", setting }), .. _to, RemoteCommand]);
     }
 
     public string Socket { get; }
 
-    public bool HasEnded => _ssh.HasExited;
+    public bool HasExited => _ssh.HasExited;
 
     /// <summary>Returns once the socket is forwarded. Prompts and errors of ssh go to the terminal.</summary>
     /// <param name="timeout">Null to wait as long as ssh does, which may include a prompt.</param>

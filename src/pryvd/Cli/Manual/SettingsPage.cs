@@ -5,7 +5,7 @@ namespace Pryvd.Cli.Manual;
 /// <summary>Generates the pryvd.yaml(5) man page from the same definitions as the flags and environment variables.</summary>
 internal static class SettingsPage
 {
-    public static string Of(IReadOnlyList<SettingKey> settings)
+    public static string Render(IReadOnlyList<SettingKey> settings)
     {
         var page = new ManText("pryvd.yaml", 5)
             .Heading("NAME").Paragraph("pryvd.yaml - settings of one node")
@@ -17,7 +17,7 @@ internal static class SettingsPage
             .Heading("SETTINGS");
         foreach (var setting in settings)
         {
-            page.Term($"{setting.Key}:", Takes(setting.Shape), $"{setting.Help}. Flag {setting.Flag}, variable {setting.Variable}.");
+            page.Term($"{setting.Key}:", Placeholder(setting.Kind), $"{setting.Help}. Flag {setting.Flag}, variable {setting.Variable}.");
         }
 
         return page
@@ -30,11 +30,11 @@ internal static class SettingsPage
             .ToString();
     }
 
-    private static string Takes(SettingShape shape) => shape switch
+    private static string Placeholder(SettingKind kind) => kind switch
     {
-        SettingShape.List => "LIST",
-        SettingShape.Map => "NAME: VALUE ...",
-        SettingShape.Path => "PATH",
+        SettingKind.List => "LIST",
+        SettingKind.Map => "NAME: VALUE ...",
+        SettingKind.Path => "PATH",
         _ => "VALUE",
     };
 }

@@ -70,8 +70,8 @@ internal static class BoundedText
     private static string Text(string name, int maxBytes, ReadOnlySpan<byte> bytes)
     {
         RequireSize(name, maxBytes, bytes.Length);
-        var (text, problem) = FileText.Of(bytes);
-        return text ?? throw CliException.Failed($"{name} {problem}");
+        var (text, error) = FileText.Decode(bytes);
+        return text ?? throw CliException.Failed($"{name} {error}");
     }
 
     private static void RequireSize(string name, int maxBytes, long length)

@@ -21,7 +21,7 @@ internal static class Flags
     public static Option<string> Scope(string name, string description)
     {
         var option = new Option<string>(name) { Description = description, HelpName = "SCOPE" };
-        option.Validators.Add(result => Check(result, ScopeText.Problem));
+        option.Validators.Add(result => Check(result, ScopeText.Validate));
         return option;
     }
 
@@ -29,7 +29,7 @@ internal static class Flags
     {
         Description = "Only if the variable has this version; 0: only if it does not exist",
         HelpName = "V",
-        Validators = { result => Check(result, VersionProblem) },
+        Validators = { result => Check(result, ValidateVersion) },
     };
 
     public static Option<string> Group() => new("--group") { Description = "The node's host-group, stored permanently", HelpName = "G" };
@@ -50,16 +50,16 @@ internal static class Flags
         Validators = { result => CheckPairs(result) },
     };
 
-    public static Option<string> OneOf(string name, string description, params string[] words)
+    public static Option<string> OneOf(string name, string description, params string[] choices)
     {
-        var option = new Option<string>(name) { Description = description, HelpName = string.Join('|', words) };
-        option.CompletionSources.Add(words);
-        option.Validators.Add(result => Check(result, text => NotOneOf(name, text, words)));
+        var option = new Option<string>(name) { Description = description, HelpName = string.Join('|', choices) };
+        option.CompletionSources.Add(choices);
+        option.Validators.Add(result => Check(result, text => NotOneOf(name, text, choices)));
         return option;
     }
 
-    public static string? NotOneOf(string name, string text, string[] words) =>
-        words.Contains(text) ? null : $"'{text}' is not valid for {name}; it takes {string.Join(", ", words[..^1])} or {words[^1]}.";
+    public static string? NotOneOf(string name, string text, string[] choices) =>
+        choices.Contains(text) ? null : $"'{text}' is not valid for {name}; it takes {string.Join(", ", choices[..^1])} or {choices[^1]}.";
 
     /// <param name="isOptional">Whether 0s is accepted.</param>
     public static Option<TimeSpan?> Duration(string name, string description, bool recursive = false, bool isOptional = false) => new(name)
@@ -108,17 +108,17 @@ internal static class Flags
         }
     }
 
-    private static void Check(SymbolResult result, Func<string, string?> problemOf)
+    private static void Check(SymbolResult result, Func<string, string?> validate)
     {
         foreach (var token in result.Tokens)
         {
-            if (problemOf(token.Value) is { } problem)
+            if (validate(token.Value) is { } error)
             {
-                result.AddError(problem);
+                result.AddError(error);
             }
         }
     }
 
-    private static string? VersionProblem(string text) =>
+    private static string? ValidateVersion(string text) =>
         long.TryParse(text, out var version) && version >= 0 ? null : $"'{text}' is not a valid version; write a number of 0 or more.";
 }

@@ -10,10 +10,10 @@ internal static class Pairs
     }
 
     /// <summary>Splits the arguments and rejects duplicate keys.</summary>
-    public static IEnumerable<(string Key, string Value)> Distinct(IEnumerable<string>? texts, string option)
+    public static IEnumerable<(string Key, string Value)> Distinct(IEnumerable<string>? arguments, string option)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var pair in (texts ?? []).Select(Split))
+        foreach (var pair in (arguments ?? []).Select(Split))
         {
             yield return seen.Add(pair.Key)
                 ? pair

@@ -10,7 +10,7 @@ internal static class Synonyms
     /// Each entry has the typed command prefix, its translation, and an optional different translation for when an argument
     /// follows.
     /// </summary>
-    private static readonly (string Typed, string Meant, string? WithArgument)[] Lines =
+    private static readonly (string Typed, string Meant, string? WithArgument)[] Translations =
     [
         ("-v", "version", null),
         ("ls|ps", "component list", "component show"),
@@ -110,7 +110,7 @@ internal static class Synonyms
     ];
 
     /// <summary>Commands without an equivalent, and what to do instead.</summary>
-    private static readonly (string Words, string Instead)[] Others =
+    private static readonly (string Words, string Instead)[] Unsupported =
     [
         ("start|stop|restart", "'pryvd component start core' starts a component; 'systemctl start pryvd' starts this node's daemon under systemd; stop and restart work the same way"),
         ("get|describe|inspect|show|list", "the noun comes first: 'pryvd node show n1', 'pryvd component list'"),
@@ -136,27 +136,27 @@ internal static class Synonyms
     /// <summary>These flags are dropped, because pryvd takes files as positional arguments.</summary>
     private static readonly string[] FileFlags = ["-f", "--filename", "--file"];
 
-    private static readonly string[] GlobalOptions = ["-o", "--output", "--socket", "--context", "--timeout"];
+    private static readonly string[] GlobalFlags = ["-o", "--output", "--socket", "--context", "--timeout"];
 
     /// <summary>All translations.</summary>
-    public static IEnumerable<string> Meanings => Lines.SelectMany(line => new[] { line.Meant, line.WithArgument }).OfType<string>();
+    public static IEnumerable<string> Meanings => Translations.SelectMany(line => new[] { line.Meant, line.WithArgument }).OfType<string>();
 
     /// <summary>Translates a command line.</summary>
     public static IReadOnlyList<string> Translate(IReadOnlyList<string> args)
     {
-        var begin = 0;
-        while (begin < args.Count && GlobalOptions.Contains(args[begin].Split('=')[0]))
+        var start = 0;
+        while (start < args.Count && GlobalFlags.Contains(args[start].Split('=')[0]))
         {
-            begin += args[begin].Contains('=', StringComparison.Ordinal) ? 1 : 2;
+            start += args[start].Contains('=', StringComparison.Ordinal) ? 1 : 2;
         }
 
-        var words = args.Skip(begin).ToList();
+        var words = args.Skip(start).ToList();
         if (words is ["help", ..])
         {
             words = [.. Translate(words[1..]), "--help"];
         }
 
-        foreach (var (typed, meant, withArgument) in Lines)
+        foreach (var (typed, meant, withArgument) in Translations)
         {
             var pattern = typed.Split(' ');
             if (pattern.Length <= words.Count && pattern.Zip(words).All(pair => pair.First.Split('|').Contains(pair.Second)))
@@ -179,14 +179,14 @@ internal static class Synonyms
 
         if (words is ["exec", ..])
         {
-            words = [.. ProgramWords.Separate(words)];
+            words = [.. ExecArguments.Separate(words)];
         }
         else if (words is ["component", "apply" or "plan" or "import", ..])
         {
             words = [.. words.Where(word => !FileFlags.Contains(word))];
         }
 
-        return [.. args.Take(begin), .. words];
+        return [.. args.Take(start), .. words];
     }
 
     /// <summary>Finds a kubectl-style request for YAML output. Returns its index and its number of arguments.</summary>
@@ -207,5 +207,5 @@ internal static class Synonyms
     }
 
     /// <summary>Returns advice for an unsupported command, or null if there is none.</summary>
-    public static string? Instead(string word) => Others.FirstOrDefault(other => other.Words.Split('|').Contains(word)).Instead;
+    public static string? Instead(string word) => Unsupported.FirstOrDefault(other => other.Words.Split('|').Contains(word)).Instead;
 }

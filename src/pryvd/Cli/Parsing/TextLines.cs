@@ -6,17 +6,17 @@ namespace Pryvd.Cli.Parsing;
 /// <summary>Reads the lines of a text of any size, keeping only one buffer in memory.</summary>
 internal static class TextLines
 {
-    private const int PieceCharacters = 64 * 1024;
+    private const int BufferLength = 64 * 1024;
 
     /// <exception cref="CliException">A line is too long, or the input is not UTF-8 text.</exception>
-    public static async IAsyncEnumerable<string> Of(Stream stream, string name, int maxLine, [EnumeratorCancellation] CancellationToken stop)
+    public static async IAsyncEnumerable<string> ReadAsync(Stream stream, string name, int maxLine, [EnumeratorCancellation] CancellationToken stop)
     {
         using var reader = new StreamReader(stream, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true));
-        var piece = new char[PieceCharacters];
+        var buffer = new char[BufferLength];
         var (rest, number) = ("", 0);
-        while (await Read(reader, name, piece, number, stop) is > 0 and var count)
+        while (await Read(reader, name, buffer, number, stop) is > 0 and var count)
         {
-            var lines = (rest + new string(piece, 0, count)).Split('\n');
+            var lines = (rest + new string(buffer, 0, count)).Split('\n');
             rest = lines[^1];
             foreach (var line in lines)
             {
@@ -41,11 +41,11 @@ internal static class TextLines
         }
     }
 
-    private static async Task<int> Read(StreamReader reader, string name, char[] piece, int line, CancellationToken stop)
+    private static async Task<int> Read(StreamReader reader, string name, char[] buffer, int line, CancellationToken stop)
     {
         try
         {
-            return await reader.ReadAsync(piece, stop);
+            return await reader.ReadAsync(buffer, stop);
         }
         catch (DecoderFallbackException)
         {

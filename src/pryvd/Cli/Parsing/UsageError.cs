@@ -13,7 +13,7 @@ internal static class UsageError
 
     public static CliException? In(ParseResult parsed, IReadOnlyList<string> args)
     {
-        if (parsed.CommandResult.Command is Verb { IsElsewhere: true })
+        if (parsed.CommandResult.Command is Verb { IsLinuxOnly: true })
         {
             return CliException.Failed($"'{PathOf(parsed)}' needs Linux; this build is only the client.", "run the command on a node, or connect to one from here: 'pryvd context add --help'");
         }
@@ -50,16 +50,16 @@ internal static class UsageError
         shown = Clipped(shown, MaxWord);
         var positionalKind = parsed.CommandResult.Command.Subcommands.Count > 0 ? "command" : "argument";
         var kind = word.StartsWith('-') ? "option" : positionalKind;
-        var known = Words(parsed.CommandResult.Command, word.StartsWith('-')).ToList();
+        var known = Candidates(parsed.CommandResult.Command, word.StartsWith('-')).ToList();
         return kind == "command" && Synonyms.Instead(word) is { } instead
             ? CliException.Usage($"'{PathOf(parsed)}' has no command '{shown}'.", instead)
-            : CliException.Usage($"'{PathOf(parsed)}' has no {kind} '{shown}'.{Meant(shown, known)}", kind == "argument" ? SeeExample(parsed) : SeeHelp(parsed));
+            : CliException.Usage($"'{PathOf(parsed)}' has no {kind} '{shown}'.{Suggestion(shown, known)}", kind == "argument" ? SeeExample(parsed) : SeeHelp(parsed));
     }
 
-    private static string Meant(string word, List<string> known) => known.Find(candidate => candidate.StartsWith(word, StringComparison.Ordinal)) switch
+    private static string Suggestion(string word, List<string> known) => known.Find(candidate => candidate.StartsWith(word, StringComparison.Ordinal)) switch
     {
         { } longer when word.Trim('-') != "" => $" Did you mean '{longer}'?",
-        _ => known.Count == 0 ? "" : Nearest.Hint(word, known),
+        _ => known.Count == 0 ? "" : SpellingSuggestion.Hint(word, known),
     };
 
     private static string Message(ParseResult parsed)
@@ -77,11 +77,11 @@ internal static class UsageError
             return $"'{PathOf(parsed)}' needs {missing.Name}: {missing.Description}.";
         }
 
-        return NoNumber(parsed) ?? Clipped(parsed.Errors.Count > 0 ? parsed.Errors[0].Message : "The command line cannot be read.");
+        return NumberError(parsed) ?? Clipped(parsed.Errors.Count > 0 ? parsed.Errors[0].Message : "The command line cannot be read.");
     }
 
     /// <summary>Replaces the parser's message about an invalid integer, which would name a .NET type.</summary>
-    private static string? NoNumber(ParseResult parsed)
+    private static string? NumberError(ParseResult parsed)
     {
         if (parsed.Errors is not [{ SymbolResult: { Tokens.Count: > 0 } result, Message: var message }, ..] || !message.Contains("System.Int", StringComparison.Ordinal))
         {
@@ -92,10 +92,10 @@ internal static class UsageError
         return $"{name} must be a whole number, not '{Clipped(result.Tokens[0].Value, MaxWord)}'.";
     }
 
-    private static IEnumerable<string> Words(Command command, bool options)
+    private static IEnumerable<string> Candidates(Command command, bool options)
     {
         var own = options ? command.Options.Select(option => option.Name) : command.Subcommands.Where(verb => !verb.Hidden).Select(verb => verb.Name);
-        var parents = options ? command.Parents.OfType<Command>().SelectMany(parent => Words(parent, options)) : [];
+        var parents = options ? command.Parents.OfType<Command>().SelectMany(parent => Candidates(parent, options)) : [];
         return own.Concat(parents);
     }
 
@@ -115,5 +115,5 @@ internal static class UsageError
         return string.Join(' ', names);
     }
 
-    private static string Clipped(string text, int longest = MaxMessage) => text.Length <= longest ? text : text[..longest] + "…";
+    private static string Clipped(string text, int maxLength = MaxMessage) => text.Length <= maxLength ? text : text[..maxLength] + "…";
 }

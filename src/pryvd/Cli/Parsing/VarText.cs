@@ -9,7 +9,7 @@ namespace Pryvd.Cli.Parsing;
 internal static class VarText
 {
     /// <summary>Whether the value's type is detected automatically or forced to string or JSON.</summary>
-    public enum Reading
+    public enum ValueMode
     {
         Guess,
         Text,
@@ -26,7 +26,7 @@ internal static class VarText
 
     /// <summary>Parses KEY=VALUE arguments. The values @FILE and - (standard input) are replaced by their content.</summary>
     public static async Task<IReadOnlyList<VarAssignment>> Read(
-        IReadOnlyList<string> pairs, Reading reading, Terminal terminal, CancellationToken stop)
+        IReadOnlyList<string> pairs, ValueMode mode, Terminal terminal, CancellationToken stop)
     {
         var split = Pairs.Distinct(pairs, "").ToList();
         if (split.Count(pair => pair.Value == "-") > 1)
@@ -38,7 +38,7 @@ internal static class VarText
         foreach (var (key, value) in split)
         {
             var text = await Content(key, value, terminal, stop);
-            assignments.Add(new VarAssignment { Key = key, Json = ToJson(key, text, reading) });
+            assignments.Add(new VarAssignment { Key = key, Json = ToJson(key, text, mode) });
         }
 
         return assignments;
@@ -46,12 +46,12 @@ internal static class VarText
 
     /// <summary>Parses the variables of init, join and commission into a map from key to JSON text.</summary>
     public static async Task<IReadOnlyDictionary<string, string>> ReadMap(string[]? pairs, Terminal terminal, CancellationToken stop) =>
-        (await Read(pairs ?? [], Reading.Guess, terminal, stop)).ToDictionary(assignment => assignment.Key, assignment => assignment.Json);
+        (await Read(pairs ?? [], ValueMode.Guess, terminal, stop)).ToDictionary(assignment => assignment.Key, assignment => assignment.Json);
 
     /// <summary>Converts a value to JSON text.</summary>
-    public static string ToJson(string key, string text, Reading reading)
+    public static string ToJson(string key, string text, ValueMode mode)
     {
-        if (reading == Reading.Text)
+        if (mode == ValueMode.Text)
         {
             return Quote(text);
         }
@@ -61,7 +61,7 @@ internal static class VarText
             using var document = JsonDocument.Parse(text, _strict);
             return Compact(document.RootElement);
         }
-        catch (JsonException e) when (reading == Reading.Json)
+        catch (JsonException e) when (mode == ValueMode.Json)
         {
             throw CliException.Usage(
                 $"The value of '{key}' is not valid JSON (line {e.LineNumber + 1}, byte {e.BytePositionInLine + 1}).",

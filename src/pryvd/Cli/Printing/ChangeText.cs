@@ -6,17 +6,17 @@ namespace Pryvd.Cli.Printing;
 /// <summary>Describes a change as text: the fields that differ between two objects, or the fields of a new object.</summary>
 internal static class ChangeText
 {
-    private const int MostCharacters = 80;
+    private const int MaxLength = 80;
 
     /// <summary>The daemon's bookkeeping fields, which are shown only if nothing else differs.</summary>
-    private static readonly string[] _counters = ["generation", "spec_version", "run_version", "restart", "given_ms", "seen_ms", "runs", "wanted"];
+    private static readonly string[] _internalFields = ["generation", "spec_version", "run_version", "restart", "given_ms", "seen_ms", "runs", "wanted"];
 
     /// <param name="old">The old value as JSON, or empty for none.</param>
     /// <param name="now">The new value as JSON, or empty for none.</param>
-    /// <param name="isWhole">Disables truncation.</param>
-    public static string Of(string old, string now, bool isWhole) => Of(old, now) is var text && (isWhole || text.Length <= MostCharacters) ? text : text[..(MostCharacters - 1)] + "…";
+    /// <param name="isUntruncated">Disables truncation.</param>
+    public static string Describe(string old, string now, bool isUntruncated) => Describe(old, now) is var text && (isUntruncated || text.Length <= MaxLength) ? text : text[..(MaxLength - 1)] + "…";
 
-    private static string Of(string old, string now) => (Parse(old), Parse(now)) switch
+    private static string Describe(string old, string now) => (Parse(old), Parse(now)) switch
     {
         (null, null) => "",
         (null, JsonObject added) => $"+ {Fields(added, added.Select(field => field.Key))}",
@@ -43,8 +43,8 @@ internal static class ChangeText
     {
         var (old, now) = (Leaves(before).ToDictionary(), Leaves(after).ToDictionary());
         var changed = now.Keys.Union(old.Keys).Where(key => old.GetValueOrDefault(key, "") != now.GetValueOrDefault(key, "")).ToList();
-        var telling = changed.Except(_counters).ToList();
-        return string.Join(", ", (telling.Count > 0 ? telling : changed).Select(key => $"{key} {OrNone(old.GetValueOrDefault(key, ""))} -> {OrNone(now.GetValueOrDefault(key, ""))}"));
+        var relevant = changed.Except(_internalFields).ToList();
+        return string.Join(", ", (relevant.Count > 0 ? relevant : changed).Select(key => $"{key} {OrNone(old.GetValueOrDefault(key, ""))} -> {OrNone(now.GetValueOrDefault(key, ""))}"));
     }
 
     /// <summary>Flattens nested objects into dotted paths, so that a change shows only the affected field.</summary>
@@ -59,8 +59,8 @@ internal static class ChangeText
     /// <summary>Abbreviates a large nested value, such as the spec of a new component. The JSON output has all of it.</summary>
     private static string Summarize(JsonNode? value) => (value, Text(value)) switch
     {
-        (JsonObject, { Length: > MostCharacters }) => "{…}",
-        (JsonArray, { Length: > MostCharacters }) => "[…]",
+        (JsonObject, { Length: > MaxLength }) => "{…}",
+        (JsonArray, { Length: > MaxLength }) => "[…]",
         (_, var text) => text,
     };
 

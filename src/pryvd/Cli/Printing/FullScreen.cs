@@ -5,18 +5,18 @@ namespace Pryvd.Cli.Printing;
 /// </summary>
 internal sealed class FullScreen : IDisposable
 {
-    private const string Begin = "\u001b[?1049h\u001b[?25l";
-    private const string End = "\u001b[?25h\u001b[?1049l";
-    private const string Home = "\u001b[H";
-    private const string RestOfLine = "\u001b[K";
-    private const string RestOfScreen = "\u001b[J";
+    private const string EnterAlternateScreen = "\u001b[?1049h\u001b[?25l";
+    private const string LeaveAlternateScreen = "\u001b[?25h\u001b[?1049l";
+    private const string CursorHome = "\u001b[H";
+    private const string ClearRestOfLine = "\u001b[K";
+    private const string ClearRestOfScreen = "\u001b[J";
 
     private readonly Terminal _terminal;
 
     public FullScreen(Terminal terminal)
     {
         _terminal = terminal;
-        terminal.Screen.Write(Begin);
+        terminal.Screen.Write(EnterAlternateScreen);
     }
 
     /// <param name="print">Prints the page. Lines that do not fit are replaced by a count.</param>
@@ -30,8 +30,8 @@ internal sealed class FullScreen : IDisposable
             lines = [.. lines.Take(_terminal.Height - 1), $"({lines.Count - _terminal.Height + 1} more lines; enlarge the window to see them)"];
         }
 
-        _terminal.Screen.Write(Home + string.Join(RestOfLine + "\n", lines) + RestOfLine + RestOfScreen);
+        _terminal.Screen.Write(CursorHome + string.Join(ClearRestOfLine + "\n", lines) + ClearRestOfLine + ClearRestOfScreen);
     }
 
-    public void Dispose() => _terminal.Screen.Write(End);
+    public void Dispose() => _terminal.Screen.Write(LeaveAlternateScreen);
 }

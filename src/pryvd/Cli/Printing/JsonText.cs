@@ -45,7 +45,7 @@ internal static class JsonText
     /// <summary>Returns null for an unknown number, which the API sends as a negative value.</summary>
     public static JsonNode? OrNull(long number) => number < 0 ? null : JsonValue.Create(number);
 
-    public static JsonArray Array<T>(IEnumerable<T> items, Func<T, JsonNode?> of) => [.. items.Select(of)];
+    public static JsonArray Array<T>(IEnumerable<T> items, Func<T, JsonNode?> convert) => [.. items.Select(convert)];
 
     public static JsonObject Map(IEnumerable<KeyValuePair<string, string>> map)
     {

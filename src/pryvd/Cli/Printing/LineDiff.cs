@@ -3,21 +3,21 @@ namespace Pryvd.Cli.Printing;
 /// <summary>Computes a line-by-line diff of two texts, with a few lines of context.</summary>
 internal static class LineDiff
 {
-    private const int Around = 2;
-    private const int MostShown = 200;
+    private const int ContextLines = 2;
+    private const int MaxLines = 200;
 
     /// <summary>
     /// Limit for the product of the two line counts. Above it, all lines between the common prefix and suffix count as changed.
     /// </summary>
-    private const int MostPairs = 4_000_000;
+    private const int MaxComparisons = 4_000_000;
 
     /// <param name="old">The old text, or empty for none.</param>
     /// <param name="now">The new text, or empty for none.</param>
     /// <returns>Lines that begin with "- ", "+ " or two spaces.</returns>
-    public static IEnumerable<string> Of(string old, string now)
+    public static IEnumerable<string> Compute(string old, string now)
     {
-        var lines = Near([.. Compared(LinesOf(old), LinesOf(now))]).ToList();
-        return lines.Count <= MostShown ? lines : lines.Take(MostShown).Append($"… and {lines.Count - MostShown} more lines");
+        var lines = WithContext([.. Compared(LinesOf(old), LinesOf(now))]).ToList();
+        return lines.Count <= MaxLines ? lines : lines.Take(MaxLines).Append($"… and {lines.Count - MaxLines} more lines");
     }
 
     private static string[] LinesOf(string text)
@@ -43,7 +43,7 @@ internal static class LineDiff
     /// <summary>Diffs the lines by their longest common subsequence.</summary>
     private static IEnumerable<(char Sign, string Text)> Changed(string[] old, string[] now)
     {
-        var common = (long)old.Length * now.Length <= MostPairs ? Common(old, now) : null;
+        var common = (long)old.Length * now.Length <= MaxComparisons ? Common(old, now) : null;
         var (i, j) = (0, 0);
         while (i < old.Length || j < now.Length)
         {
@@ -78,21 +78,21 @@ internal static class LineDiff
         return common;
     }
 
-    private static IEnumerable<string> Near(List<(char Sign, string Text)> lines)
+    private static IEnumerable<string> WithContext(List<(char Sign, string Text)> lines)
     {
-        var left = 0;
+        var skipped = 0;
         for (var i = 0; i < lines.Count; i++)
         {
-            if (lines.Skip(Math.Max(0, i - Around)).Take(Math.Min(i, Around) + 1 + Around).All(line => line.Sign == ' '))
+            if (lines.Skip(Math.Max(0, i - ContextLines)).Take(Math.Min(i, ContextLines) + 1 + ContextLines).All(line => line.Sign == ' '))
             {
-                left++;
+                skipped++;
                 continue;
             }
 
-            if (left > 0)
+            if (skipped > 0)
             {
                 yield return "…";
-                left = 0;
+                skipped = 0;
             }
 
             yield return $"{lines[i].Sign} {lines[i].Text}";

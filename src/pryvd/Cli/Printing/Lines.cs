@@ -7,28 +7,28 @@ namespace Pryvd.Cli.Printing;
 /// <summary>One-line text formats that several verbs share.</summary>
 internal static class Lines
 {
-    private const int MostNamed = 10;
+    private const int MaxListed = 10;
 
     /// <summary>Maximum number of characters of a value in a table.</summary>
-    private const int MostShown = 200;
+    private const int MaxValueLength = 200;
 
     /// <summary>Lists the first few names, followed by a count of the rest.</summary>
     public static string Names(IReadOnlyList<string> names) =>
-        string.Join(", ", names.Take(MostNamed)) + (names.Count > MostNamed ? $" and {names.Count - MostNamed} more" : "");
+        string.Join(", ", names.Take(MaxListed)) + (names.Count > MaxListed ? $" and {names.Count - MaxListed} more" : "");
 
     /// <summary>
     /// Formats a value for a table, truncated so that it does not distort the columns on a screen. Pipes, <c>var get</c> and JSON
     /// output show the full value.
     /// </summary>
-    public static string Value(string json, bool isWhole) => JsonText.Bare(json) is var text && text.Length > MostShown && !isWhole
-        ? string.Create(CultureInfo.InvariantCulture, $"{Clip.To(text, MostShown)}… ({text.Length:N0} characters)")
+    public static string Value(string json, bool isUntruncated) => JsonText.Bare(json) is var text && text.Length > MaxValueLength && !isUntruncated
+        ? string.Create(CultureInfo.InvariantCulture, $"{Clip.To(text, MaxValueLength)}… ({text.Length:N0} characters)")
         : text;
 
     /// <summary>
     /// Formats the actor of a change. Only uid 0 is shown by name, because it is root on every machine and other names are local
     /// to a machine.
     /// </summary>
-    public static string Person(string actor) => actor.StartsWith("0@", StringComparison.Ordinal) ? $"root{actor[1..]}" : actor;
+    public static string ActorName(string actor) => actor.StartsWith("0@", StringComparison.Ordinal) ? $"root{actor[1..]}" : actor;
 
     public static string Tags(IEnumerable<KeyValuePair<string, string>> tags) =>
         string.Join(",", tags.OrderBy(tag => tag.Key, StringComparer.Ordinal).Select(tag => $"{tag.Key}={tag.Value}"));
@@ -45,7 +45,7 @@ internal static class Lines
     /// <summary>Returns a suffix if the machine's source no longer lists it, otherwise an empty string.</summary>
     public static string Missing(Machine? machine) => machine is { MissingSinceMs: > 0 } ? $", missing in {machine.Source}" : "";
 
-    public static string Event(Event changed, string time, bool isWhole) =>
-        $"{time}  {changed.Position}  {changed.Kind}  {changed.Subject}  {ChangeText.Of(changed.Old, changed.New, isWhole)}  by {Person(changed.Actor)}"
+    public static string Event(Event changed, string time, bool isUntruncated) =>
+        $"{time}  {changed.Position}  {changed.Kind}  {changed.Subject}  {ChangeText.Describe(changed.Old, changed.New, isUntruncated)}  by {ActorName(changed.Actor)}"
         + (changed.Cause == "" ? "" : $"  ({changed.Cause})");
 }

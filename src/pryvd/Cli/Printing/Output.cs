@@ -9,12 +9,12 @@ namespace Pryvd.Cli.Printing;
 /// <summary>Prints a result as a JSON document, or as lines and tables.</summary>
 internal sealed class Output(Terminal terminal, bool isJson)
 {
-    private MemoryStream? _together;
+    private MemoryStream? _batch;
 
     public bool IsJson { get; } = isJson;
 
     /// <summary>Whether long values are printed in full, which is the case when the output is not a terminal.</summary>
-    public bool IsWhole => !terminal.OutIsTerminal;
+    public bool IsUntruncated => !terminal.OutIsTerminal;
 
     public void Print(JsonNode json, TextTable table, string whenEmpty)
     {
@@ -47,7 +47,7 @@ internal sealed class Output(Terminal terminal, bool isJson)
     }
 
     /// <summary>Prints one item of a stream.</summary>
-    public void Item(JsonNode json, string line) => terminal.Out.WriteLine(IsJson ? JsonText.Line(json) : Visible.Of(line));
+    public void Item(JsonNode json, string line) => terminal.Out.WriteLine(IsJson ? JsonText.Line(json) : Visible.Sanitize(line));
 
     /// <summary>Prints a line of process output unchanged, except that harmful characters are escaped on a terminal.</summary>
     /// <param name="json">Builds the JSON form lazily, because that is more expensive than printing the line.</param>
@@ -55,7 +55,7 @@ internal sealed class Output(Terminal terminal, bool isJson)
     /// <param name="line">The line without its newline.</param>
     public void Line(Func<JsonNode> json, string head, ReadOnlySpan<byte> line)
     {
-        if (!IsJson && (_together ?? terminal.Pipe) is { } pipe)
+        if (!IsJson && (_batch ?? terminal.Pipe) is { } pipe)
         {
             pipe.Write([.. Encoding.UTF8.GetBytes(head), .. line, (byte)'\n']);
             return;
@@ -66,7 +66,7 @@ internal sealed class Output(Terminal terminal, bool isJson)
 
     /// <summary>Collects many lines and writes them to a pipe at once, which is much faster.</summary>
     /// <param name="print">Prints the lines, and must print nothing else.</param>
-    public void Together(Action print)
+    public void Batch(Action print)
     {
         if (IsJson || terminal.Pipe is not { } pipe)
         {
@@ -75,14 +75,14 @@ internal sealed class Output(Terminal terminal, bool isJson)
         }
 
         using var lines = new MemoryStream();
-        _together = lines;
+        _batch = lines;
         try
         {
             print();
         }
         finally
         {
-            _together = null;
+            _batch = null;
         }
 
         pipe.Write(lines.GetBuffer().AsSpan(0, (int)lines.Length));
@@ -93,7 +93,7 @@ internal sealed class Output(Terminal terminal, bool isJson)
     {
         if (!IsJson && info is { Stale: true })
         {
-            var age = info.AgeMs < 0 ? "of unknown age" : $"{DurationText.Of(TimeSpan.FromMilliseconds(info.AgeMs))} old";
+            var age = info.AgeMs < 0 ? "of unknown age" : $"{DurationText.Format(TimeSpan.FromMilliseconds(info.AgeMs))} old";
             Report.Note(terminal, $"this is the node's own copy, {age} (index {info.AppliedIndex}).");
         }
     }

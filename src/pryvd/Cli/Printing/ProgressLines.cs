@@ -14,7 +14,7 @@ internal sealed class ProgressLines(Call call)
     private bool _isOpen;
 
     /// <exception cref="CliException">The stream ended before the operation was done.</exception>
-    public static async Task Show(Call call, AsyncServerStreamingCall<Progress> stream, string what, string toDo)
+    public static async Task Show(Call call, AsyncServerStreamingCall<Progress> stream, string what, string hint)
     {
         var lines = new ProgressLines(call);
         var isDone = false;
@@ -33,7 +33,7 @@ internal sealed class ProgressLines(Call call)
 
         if (!isDone)
         {
-            throw CliException.Failed($"The daemon ended {what} before it was done.", toDo);
+            throw CliException.Failed($"The daemon ended {what} before it was done.", hint);
         }
     }
 
@@ -41,11 +41,11 @@ internal sealed class ProgressLines(Call call)
     {
         if (call.Output.IsJson)
         {
-            call.Output.Item(Shape(progress), "");
+            call.Output.Item(ToJson(progress), "");
             return;
         }
 
-        var text = Visible.Of(progress.Message == "" ? progress.Step : $"{progress.Step}: {progress.Message}");
+        var text = Visible.Sanitize(progress.Message == "" ? progress.Step : $"{progress.Step}: {progress.Message}");
         if (text != _shown)
         {
             Close();
@@ -75,7 +75,7 @@ internal sealed class ProgressLines(Call call)
         _isOpen = false;
     }
 
-    private static JsonObject Shape(Progress progress) => new()
+    private static JsonObject ToJson(Progress progress) => new()
     {
         ["step"] = progress.Step,
         ["message"] = progress.Message,

@@ -16,7 +16,7 @@ internal sealed class StatusPage(Terminal terminal)
                 NotInACluster(status);
                 break;
             default:
-                Facts(status);
+                Details(status);
                 Members(status);
                 Timing(status.Timing);
                 break;
@@ -33,7 +33,7 @@ internal sealed class StatusPage(Terminal terminal)
         }
         else if (status.State == "joining")
         {
-            Line($"JOINING  this node is not a full member yet; it does not count for the quorum. {Visible.Of(status.Problem)}");
+            Line($"JOINING  this node is not a full member yet; it does not count for the quorum. {Visible.Sanitize(status.Problem)}");
         }
         else if (status.Denial != "")
         {
@@ -44,12 +44,12 @@ internal sealed class StatusPage(Terminal terminal)
             Alarm("NO QUORUM  nothing can be written, and plain reads fail; --stale reads work. Running instances continue, except those with automatic failover, which stop.");
             foreach (var member in status.Members.Where(member => member.Problem != ""))
             {
-                Line($"  {member.Name} cannot be reached: {Visible.Of(member.Problem)}");
+                Line($"  {member.Name} cannot be reached: {Visible.Sanitize(member.Problem)}");
             }
 
             if (status.WaitsFor != "")
             {
-                Line($"  {Visible.Of(status.WaitsFor)}");
+                Line($"  {Visible.Sanitize(status.WaitsFor)}");
                 Line("  Nothing is lost: the cluster resumes automatically when that is fixed.");
                 return;
             }
@@ -68,7 +68,7 @@ internal sealed class StatusPage(Terminal terminal)
         if (status.Outages.Count > 0)
         {
             Alarm("NOT SERVING");
-            status.Outages.ToList().ForEach(outage => Line($"  {Visible.Of(outage)}"));
+            status.Outages.ToList().ForEach(outage => Line($"  {Visible.Sanitize(outage)}"));
             Line("");
         }
     }
@@ -80,28 +80,28 @@ internal sealed class StatusPage(Terminal terminal)
         Line("  An existing cluster:  pryvd join PEER --token-file FILE   ('pryvd token create' on a member creates the token)");
     }
 
-    private void Facts(StatusReply status)
+    private void Details(StatusReply status)
     {
-        Fact("cluster", $"{status.Cluster} ({status.ClusterId})");
-        Fact("node", $"{status.Node}, {Or(status.Role, "no role yet")}, {status.State} (pryvd {status.Version})");
-        Fact("quorum", status.Quorum ? "yes" : "NO");
+        Field("cluster", $"{status.Cluster} ({status.ClusterId})");
+        Field("node", $"{status.Node}, {Or(status.Role, "no role yet")}, {status.State} (pryvd {status.Version})");
+        Field("quorum", status.Quorum ? "yes" : "NO");
         var leader = status.Leader == status.Node ? $"{status.Leader} (this node)" : status.Leader;
-        Fact("leader", status.Leader == "" ? "none known" : leader);
-        Fact("term", $"{status.Term}, epoch {status.Epoch}, cluster version {status.ClusterVersion}");
-        Fact("index", Index(status));
+        Field("leader", status.Leader == "" ? "none known" : leader);
+        Field("term", $"{status.Term}, epoch {status.Epoch}, cluster version {status.ClusterVersion}");
+        Field("index", Index(status));
         if (status.Upstream is { } upstream)
         {
-            Fact("upstream", upstream.Name == "" ? "NONE" : $"{upstream.Name} at {upstream.Address}, {(upstream.Depth == 1 ? "a member" : $"{upstream.Depth} steps to a member")}");
+            Field("upstream", upstream.Name == "" ? "NONE" : $"{upstream.Name} at {upstream.Address}, {(upstream.Depth == 1 ? "a member" : $"{upstream.Depth} steps to a member")}");
         }
 
         if (status.Backups.Length > 0)
         {
-            Fact("backups", status.Backups);
+            Field("backups", status.Backups);
         }
 
         if (status.Observers > 0)
         {
-            Fact("observers", $"{status.Observers}, besides the members below; 'pryvd node list' names them");
+            Field("observers", $"{status.Observers}, besides the members below; 'pryvd node list' names them");
         }
     }
 
@@ -128,18 +128,18 @@ internal sealed class StatusPage(Terminal terminal)
             var state = status.Quorum || member.Problem == "" ? member.State : "unknown";
             table.Row(
                 member.Leader ? "*" : "", member.Name, member.Role, state, member.Address,
-                Heard(member), Behind(member, status.CommitIndex), Or(member.Datacenter, "-"));
+                LastContact(member), Behind(member, status.CommitIndex), Or(member.Datacenter, "-"));
         }
 
         table.Print(terminal);
         Line("* leader; only the leader knows HEARD and BEHIND");
     }
 
-    private static string Heard(Member member) => member.LastContactMs switch
+    private static string LastContact(Member member) => member.LastContactMs switch
     {
         _ when member.Leader => "-",
         < 0 => "?",
-        var milliseconds => $"{DurationText.Of(TimeSpan.FromMilliseconds(milliseconds))} ago",
+        var milliseconds => $"{DurationText.Format(TimeSpan.FromMilliseconds(milliseconds))} ago",
     };
 
     private static string Behind(Member member, long commitIndex) =>
@@ -153,8 +153,8 @@ internal sealed class StatusPage(Terminal terminal)
         }
 
         Line("");
-        Fact("timing", $"heartbeat {timing.HeartbeatMs} ms, election {timing.ElectionMinMs} to {timing.ElectionMaxMs} ms");
-        Fact("measured", $"round trip {Measured(timing.MeasuredRoundTripP99Ms)}, flush {Measured(timing.MeasuredFlushP99Ms)}");
+        Field("timing", $"heartbeat {timing.HeartbeatMs} ms, election {timing.ElectionMinMs} to {timing.ElectionMaxMs} ms");
+        Field("measured", $"round trip {Measured(timing.MeasuredRoundTripP99Ms)}, flush {Measured(timing.MeasuredFlushP99Ms)}");
     }
 
     private static string Measured(int milliseconds) => milliseconds == 0 ? "not yet" : $"p99 {milliseconds} ms";
@@ -169,15 +169,15 @@ internal sealed class StatusPage(Terminal terminal)
 
         foreach (var notice in notices)
         {
-            Line("  ! " + Visible.Of(notice));
+            Line("  ! " + Visible.Sanitize(notice));
         }
     }
 
-    private void Fact(string name, string value) => Line($"{name,-10}{Visible.Of(value)}");
+    private void Field(string name, string value) => Line($"{name,-10}{Visible.Sanitize(value)}");
 
     private void Alarm(string text)
     {
-        var visible = Visible.Of(text);
+        var visible = Visible.Sanitize(text);
         terminal.Screen.WriteLine(terminal.Colours ? $"\u001b[1;31m{visible}\u001b[0m" : visible);
     }
 

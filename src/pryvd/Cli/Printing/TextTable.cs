@@ -24,7 +24,7 @@ internal sealed class TextTable(params string[] headings)
 
     public TextTable Row(params string[] cells)
     {
-        _rows.Add([.. cells.Select(Visible.Of)]);
+        _rows.Add([.. cells.Select(Visible.Sanitize)]);
         return this;
     }
 
@@ -106,7 +106,7 @@ internal sealed class TextTable(params string[] headings)
     /// <summary>
     /// Wraps the second column of a two-column table into additional rows. Words are never split, so that they can be copied.
     /// </summary>
-    private TextTable Wrapped(int room)
+    private TextTable Wrapped(int width)
     {
         var wrapped = new TextTable(headings);
         foreach (var row in _rows)
@@ -115,7 +115,7 @@ internal sealed class TextTable(params string[] headings)
             var line = "";
             foreach (var word in row[1].Split(' '))
             {
-                if (line.Length > 0 && line.GetCellWidth() + 1 + word.GetCellWidth() > room)
+                if (line.Length > 0 && line.GetCellWidth() + 1 + word.GetCellWidth() > width)
                 {
                     wrapped._rows.Add([name, line]);
                     (name, line) = ("", "");

@@ -9,10 +9,10 @@ namespace Pryvd.Cli.Printing;
 /// </summary>
 internal static partial class Visible
 {
-    public static string Of(string text) => text.Any(IsHidden) ? Escape(text) : text;
+    public static string Sanitize(string text) => text.Any(IsHidden) ? Escape(text) : text;
 
     /// <summary>Escapes control characters in a line of a file, but keeps tabs.</summary>
-    public static string InFile(string text) => string.Join('\t', text.Split('\t').Select(Of));
+    public static string InFile(string text) => string.Join('\t', text.Split('\t').Select(Sanitize));
 
     /// <summary>
     /// Sanitizes a line of process output. Tabs and joiner characters are kept, and colour codes are removed because they could

@@ -25,7 +25,7 @@ internal sealed class VarFileReader(string yaml)
         }
         catch (YamlException e)
         {
-            throw Problem(e.Start, $"this is not YAML: {e.Message}");
+            throw ErrorAt(e.Start, $"this is not YAML: {e.Message}");
         }
 
         return _assignments;
@@ -46,21 +46,21 @@ internal sealed class VarFileReader(string yaml)
         }
         else if (!(_parser.TryConsume<Scalar>(out var scalar) && YamlScalar.IsNull(scalar)))
         {
-            throw Problem(scalar?.Start ?? _parser.Current!.Start, "the file must hold scopes, each with keys and values.");
+            throw ErrorAt(scalar?.Start ?? _parser.Current!.Start, "the file must hold scopes, each with keys and values.");
         }
 
         _parser.Consume<DocumentEnd>();
         if (!_parser.Accept<StreamEnd>(out _))
         {
-            throw Problem(_parser.Current!.Start, "there is a second document; only one is allowed.");
+            throw ErrorAt(_parser.Current!.Start, "there is a second document; only one is allowed.");
         }
     }
 
     private void ReadScope(Scalar scope)
     {
-        if (ScopeText.Problem(scope.Value) is { } problem)
+        if (ScopeText.Validate(scope.Value) is { } error)
         {
-            throw Problem(scope.Start, problem);
+            throw ErrorAt(scope.Start, error);
         }
 
         if (_parser.TryConsume<Scalar>(out var nothing) && YamlScalar.IsNull(nothing))
@@ -70,7 +70,7 @@ internal sealed class VarFileReader(string yaml)
 
         if (!_parser.Accept<MappingStart>(out _))
         {
-            throw Problem(nothing?.Start ?? _parser.Current!.Start, $"{scope.Value} must hold keys with values.");
+            throw ErrorAt(nothing?.Start ?? _parser.Current!.Start, $"{scope.Value} must hold keys with values.");
         }
 
         ReadMap(key => ReadVar(scope.Value, key));
@@ -80,26 +80,26 @@ internal sealed class VarFileReader(string yaml)
     {
         if (!_seen.Add((scope, key.Value)))
         {
-            throw Problem(key.Start, $"'{key.Value}' appears twice in {scope}.");
+            throw ErrorAt(key.Start, $"'{key.Value}' appears twice in {scope}.");
         }
 
         if (_assignments.Count == VarFile.MaxVars)
         {
-            throw Problem(key.Start, $"there are more than {VarFile.MaxVars} variables, the maximum for a cluster.");
+            throw ErrorAt(key.Start, $"there are more than {VarFile.MaxVars} variables, the maximum for a cluster.");
         }
 
         var isSecret = _parser.Current is NodeEvent { Tag.IsEmpty: false } node && node.Tag.Value == VarFile.SecretTag;
-        var value = new YamlValue(_parser, Problem).Read();
+        var value = new YamlValue(_parser, ErrorAt).Read();
         if (isSecret && VarFile.IsMask(value))
         {
-            throw Problem(
+            throw ErrorAt(
                 key.Start, $"'{key.Value}' is a masked secret: {VarFile.Mask} is not its value. Export with --reveal, write the value, or leave the line out (the secret stays as it is).");
         }
 
         var json = value?.ToJsonString() ?? "null";
         if (Encoding.UTF8.GetByteCount(json) > VarText.MaxValueBytes)
         {
-            throw Problem(key.Start, $"the value of '{key.Value}' has more than {VarText.MaxValueBytes} bytes, the maximum for a variable.");
+            throw ErrorAt(key.Start, $"the value of '{key.Value}' has more than {VarText.MaxValueBytes} bytes, the maximum for a variable.");
         }
 
         _assignments.Add(new VarAssignment { Scope = scope, Key = key.Value, Json = json, Secret = isSecret });
@@ -112,12 +112,12 @@ internal sealed class VarFileReader(string yaml)
         {
             if (!_parser.TryConsume<Scalar>(out var key))
             {
-                throw Problem(_parser.Current!.Start, "a scope or key must be a word.");
+                throw ErrorAt(_parser.Current!.Start, "a scope or key must be a word.");
             }
 
             readValue(key);
         }
     }
 
-    private static CliException Problem(Mark at, string message) => CliException.Failed($"line {at.Line}, column {at.Column}: {message}");
+    private static CliException ErrorAt(Mark at, string message) => CliException.Failed($"line {at.Line}, column {at.Column}: {message}");
 }

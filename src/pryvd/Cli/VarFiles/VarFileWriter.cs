@@ -67,7 +67,7 @@ internal static class VarFileWriter
                 Text(emitter, text, tag);
                 break;
             case JsonValue value when value.GetValueKind() == JsonValueKind.Number:
-                Plain(emitter, YamlScalar.OfNumber(value.ToJsonString()), tag);
+                Plain(emitter, YamlScalar.FormatNumber(value.ToJsonString()), tag);
                 break;
             default:
                 Plain(emitter, node?.ToJsonString() ?? "null", tag);

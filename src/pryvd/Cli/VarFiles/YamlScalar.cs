@@ -26,19 +26,19 @@ internal static partial class YamlScalar
         }
         else
         {
-            value = IsPlain(scalar) ? OfPlain(scalar.Value) : JsonValue.Create(scalar.Value);
+            value = IsPlain(scalar) ? ParsePlain(scalar.Value) : JsonValue.Create(scalar.Value);
         }
 
         return !(IsPlain(scalar) && Infinite().IsMatch(scalar.Value));
     }
 
     /// <summary>Returns whether every YAML parser reads the unquoted text as the same string.</summary>
-    public static bool IsText(string text) => Word().IsMatch(text) && !PlainText.HasMeaning(text);
+    public static bool IsText(string text) => Word().IsMatch(text) && !YamlQuoting.IsKeyword(text);
 
     /// <summary>
     /// Formats a JSON number so that every YAML parser reads the same number. Some parsers read 1e3 as a string.
     /// </summary>
-    public static string OfNumber(string json)
+    public static string FormatNumber(string json)
     {
         var exponent = json.IndexOfAny(['e', 'E']);
         return exponent < 0
@@ -48,7 +48,7 @@ internal static partial class YamlScalar
 
     private static bool IsPlain(Scalar scalar) => scalar.Style == ScalarStyle.Plain && (scalar.Tag.IsEmpty || scalar.Tag.Value == VarFile.SecretTag);
 
-    private static JsonNode? OfPlain(string text) => text switch
+    private static JsonNode? ParsePlain(string text) => text switch
     {
         "true" or "True" or "TRUE" => JsonValue.Create(true),
         "false" or "False" or "FALSE" => JsonValue.Create(false),

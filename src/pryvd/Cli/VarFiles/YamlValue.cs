@@ -5,7 +5,7 @@ using YamlDotNet.Core.Events;
 namespace Pryvd.Cli.VarFiles;
 
 /// <summary>Turns the value at the parser's position into JSON.</summary>
-internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException> problem)
+internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException> errorAt)
 {
     private const int MaxDepth = 32;
 
@@ -13,7 +13,7 @@ internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException>
     {
         if (depth > MaxDepth)
         {
-            throw problem(parser.Current!.Start, $"the value is nested more than {MaxDepth} deep.");
+            throw errorAt(parser.Current!.Start, $"the value is nested more than {MaxDepth} deep.");
         }
 
         if (parser.Current is NodeEvent node)
@@ -26,8 +26,8 @@ internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException>
             Scalar => ReadScalar(),
             SequenceStart => ReadList(depth),
             MappingStart => ReadObject(depth),
-            AnchorAlias alias => throw problem(alias.Start, $"'*{alias.Value}' is an alias; write the value out."),
-            var other => throw problem(other!.Start, "a value is missing here."),
+            AnchorAlias alias => throw errorAt(alias.Start, $"'*{alias.Value}' is an alias; write the value out."),
+            var other => throw errorAt(other!.Start, "a value is missing here."),
         };
     }
 
@@ -38,7 +38,7 @@ internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException>
             return;
         }
 
-        throw problem(node.Start, node.Tag.Value == VarFile.SecretTag
+        throw errorAt(node.Start, node.Tag.Value == VarFile.SecretTag
             ? "!secret must precede the whole value of a key: a secret is encrypted as a whole."
             : $"the tag {node.Tag.Value} is unknown; only !secret and !!str are supported.");
     }
@@ -48,7 +48,7 @@ internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException>
         var scalar = parser.Consume<Scalar>();
         return YamlScalar.TryRead(scalar, out var value)
             ? value
-            : throw problem(scalar.Start, $"'{scalar.Value}' cannot be represented in JSON; put it in quotes to make it a string.");
+            : throw errorAt(scalar.Start, $"'{scalar.Value}' cannot be represented in JSON; put it in quotes to make it a string.");
     }
 
     private JsonArray ReadList(int depth)
@@ -71,12 +71,12 @@ internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException>
         {
             if (!parser.TryConsume<Scalar>(out var key))
             {
-                throw problem(parser.Current!.Start, "a name inside a value must be a word.");
+                throw errorAt(parser.Current!.Start, "a name inside a value must be a word.");
             }
 
             if (!map.TryAdd(key.Value, Read(depth + 1)))
             {
-                throw problem(key.Start, $"'{key.Value}' appears twice.");
+                throw errorAt(key.Start, $"'{key.Value}' appears twice.");
             }
         }
 

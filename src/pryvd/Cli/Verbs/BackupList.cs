@@ -10,28 +10,28 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class BackupList
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var what = new Argument<string?>("WHAT") { Description = "An instance, a component or 'cluster' [default: all]", Arity = ArgumentArity.ZeroOrOne };
-        var (user, place) = (new BackupUser(), new BackupPlace());
+        var (user, location) = (new BackupUser(), new BackupLocationOptions());
         return new Verb(
             "list", "List the backups, the newest first; with --place also when the cluster is gone",
-            "pryvd backup list core/1", "pryvd backup list --user ana", "pryvd backup list --place /mnt/backups --key-file key") { what, user.Name, user.Component, place.Place, place.KeyFile }
-        .Does(kit, async call =>
+            "pryvd backup list core/1", "pryvd backup list --user ana", "pryvd backup list --place /mnt/backups --key-file key") { what, user.Name, user.Component, location.Location, location.KeyFile }
+        .WithAction(globals, async call =>
         {
-            var asked = call.Optional(what);
-            var copies = user.Of(call, await BackupPlace.CopiesAt(call, await place.OpenAsync(call)).ListAsync(call.Stop)).Where(copy => asked is null || copy.Subject == asked || copy.Subject.StartsWith($"{asked}/", StringComparison.Ordinal)).ToList();
+            var subject = call.Optional(what);
+            var copies = user.Filter(call, await BackupLocationOptions.CatalogOf(call, await location.OpenAsync(call)).ListAsync(call.Stop)).Where(copy => subject is null || copy.Subject == subject || copy.Subject.StartsWith($"{subject}/", StringComparison.Ordinal)).ToList();
             var table = new TextTable("BACKUP", "OF", "TIME", "NODE", "CLUSTER", "NOTE");
             foreach (var copy in copies)
             {
-                table.Row(copy.ShortId, copy.IsIncomplete ? $"{copy.Subject} (incomplete)" : copy.Subject, call.Output.Time(copy.Time.ToUnixTimeMilliseconds()), copy.Node, copy.Cluster, copy.IsOneMoment == false ? BackupSettings.Torn : "");
+                table.Row(copy.ShortId, copy.IsIncomplete ? $"{copy.Subject} (incomplete)" : copy.Subject, call.Output.Time(copy.Time.ToUnixTimeMilliseconds()), copy.Node, copy.Cluster, copy.IsPointInTime == false ? BackupSettings.Torn : "");
             }
 
-            call.Output.Print(new JsonObject { ["backups"] = JsonText.Array(copies, Shape) }, table, "there are no such backups.");
+            call.Output.Print(new JsonObject { ["backups"] = JsonText.Array(copies, ToJson) }, table, "there are no such backups.");
         });
     }
 
-    private static JsonObject Shape(SavedCopy copy) => new()
+    private static JsonObject ToJson(StoredBackup copy) => new()
     {
         ["id"] = copy.Id,
         ["subject"] = copy.Subject,
@@ -40,6 +40,6 @@ internal static class BackupList
         ["cluster"] = copy.Cluster,
         ["generation"] = copy.Generation,
         ["incomplete"] = copy.IsIncomplete,
-        ["one_moment"] = copy.IsOneMoment,
+        ["one_moment"] = copy.IsPointInTime,
     };
 }

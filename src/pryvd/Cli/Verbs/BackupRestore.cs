@@ -12,13 +12,13 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class BackupRestore
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var what = new Argument<string?>("WHAT") { Description = "An instance; with --to also 'cluster'", Arity = ArgumentArity.ZeroOrOne };
         var lost = new Option<bool>("--lost") { Description = "All instances whose data is lost" };
         var (user, choice) = (new BackupUser(), new BackupChoice());
         var to = new Option<string>("--to") { Description = "The target node for an instance that lost its data. Otherwise a new local folder into which only the files are restored; with --place this needs no cluster", HelpName = "NODE|FOLDER" };
-        var place = new BackupPlace();
+        var location = new BackupLocationOptions();
         var (cause, mayLeave) = (NodeOperation.Cause(), NodeOperation.MayLeave());
         var detach = JobStart.Detach();
         var yes = Flags.Yes();
@@ -26,31 +26,31 @@ internal static class BackupRestore
             "restore", "Restore an instance from a backup. It keeps running until the backup is fetched and verified, and is rolled back if it does not become healthy",
             "pryvd backup restore core/1", "pryvd backup restore core/1 --at '2026-05-01 12:00'", "pryvd backup restore --lost", "pryvd backup restore core/1 --to n3", "pryvd backup restore --user ana", "pryvd backup restore cluster --to /root/restored --place /mnt/backups --key-file key")
         {
-            what, user.Name, user.Component, lost, choice.From, choice.At, to, place.Place, place.KeyFile, mayLeave, cause, detach, yes,
-        }.Does(kit, async call =>
+            what, user.Name, user.Component, lost, choice.From, choice.At, to, location.Location, location.KeyFile, mayLeave, cause, detach, yes,
+        }.WithAction(globals, async call =>
         {
-            var repository = await place.OpenAsync(call);
-            var copies = await choice.AllAsync(call, place, await BackupPlace.CopiesAt(call, repository).ListAsync(call.Stop));
+            var repository = await location.OpenAsync(call);
+            var copies = await choice.CandidatesAsync(call, location, await BackupLocationOptions.CatalogOf(call, repository).ListAsync(call.Stop));
             if (call.Value(lost))
             {
-                return await new LostInstances(call).RestoreAsync(name => choice.Of(call, copies, name), call.Value(to) ?? "", call.Value(yes), call.Value(cause) ?? "", call.Value(detach));
+                return await new LostInstances(call).RestoreAsync(name => choice.Choose(call, copies, name), call.Value(to) ?? "", call.Value(yes), call.Value(cause) ?? "", call.Value(detach));
             }
 
-            var copy = choice.Of(call, copies, user.SubjectOr(call, call.Optional(what), copies));
-            var node = call.Value(to) is { } text && place.Named(call) is null && await LostInstances.GoesTo(call, copy.Subject, text) ? text : "";
+            var copy = choice.Choose(call, copies, user.SubjectOr(call, call.Optional(what), copies));
+            var node = call.Value(to) is { } text && location.ExplicitLocation(call) is null && await LostInstances.IsTargetNode(call, copy.Subject, text) ? text : "";
             if (node.Length == 0 && call.Value(to) is { } folder)
             {
-                return await FetchAsync(call, repository, copy, Path.GetFullPath(folder), place.Named(call) is null);
+                return await FetchAsync(call, repository, copy, Path.GetFullPath(folder), location.ExplicitLocation(call) is null);
             }
 
-            if (copy.Subject == SavedCopy.ClusterSubject || place.Named(call) is not null)
+            if (copy.Subject == StoredBackup.ClusterSubject || location.ExplicitLocation(call) is not null)
             {
                 throw CliException.Usage("Without the cluster, only the files can be restored.", "add --to FOLDER; docs/recovery.md explains how to rebuild a cluster from them");
             }
 
             if (call.Value(user.Name) is { } name)
             {
-                return await new UserRestoring(call, name, copy).RunAsync(call.Value(yes), call.Value(cause) ?? "", call.Value(detach));
+                return await new UserRestoreFlow(call, name, copy).RunAsync(call.Value(yes), call.Value(cause) ?? "", call.Value(detach));
             }
 
             var since = call.Value(yes) ? "" : await LostInstances.WrittenSince(call, copy.Subject);
@@ -60,17 +60,17 @@ internal static class BackupRestore
     }
 
     /// <summary>Starts the job and follows it unless detached.</summary>
-    public static async Task<int> StartAsync(Call call, SavedCopy copy, bool onlyVerify, string cause, bool detach, string to = "", bool mayLeave = false) =>
+    public static async Task<int> StartAsync(Call call, StoredBackup copy, bool onlyVerify, string cause, bool detach, string to = "", bool mayLeave = false) =>
         await JobStart.FollowAsync(call, await RequestAsync(call, copy, onlyVerify, cause, to, mayLeave), detach, onlyVerify ? "verifies the backup" : "restores the instance");
 
-    public static Task<WriteReply> RequestAsync(Call call, SavedCopy copy, bool onlyVerify, string cause, string to = "", bool mayLeave = false) =>
+    public static Task<WriteReply> RequestAsync(Call call, StoredBackup copy, bool onlyVerify, string cause, string to = "", bool mayLeave = false) =>
         SendAsync(call, BackupJob.UserOf(copy.Subject) is var (component, user)
             ? new RestoreBackupRequest { User = user, Component = component, Copy = copy.Id, OnlyVerify = onlyVerify, Cause = cause }
             : new RestoreBackupRequest { Instance = copy.Subject, Copy = copy.Id, OnlyVerify = onlyVerify, Cause = cause, To = to, MayLeave = mayLeave });
 
     public static Task<WriteReply> SendAsync(Call call, RestoreBackupRequest request) => call.Write(request, options => call.Daemon.Backups.RestoreBackupAsync(request, options));
 
-    private static async Task<int> FetchAsync(Call call, Repository repository, SavedCopy copy, string folder, bool isOfCluster)
+    private static async Task<int> FetchAsync(Call call, Repository repository, StoredBackup copy, string folder, bool isOfCluster)
     {
         if (!OperatingSystem.IsLinux())
         {
@@ -85,21 +85,21 @@ internal static class BackupRestore
         if (isOfCluster)
         {
             // A download can be recorded only if the cluster is involved.
-            await NoteAsync(call, new TakeBackupRequest { Subject = copy.Subject, Copy = copy.Id, Folder = folder });
+            await AuditAsync(call, new TakeBackupRequest { Subject = copy.Subject, Copy = copy.Id, Folder = folder });
         }
 
-        var size = await BackupPlace.CopiesAt(call, repository).FetchAsync(copy.Id, folder, line => Report.Note(call.Terminal, line), call.Stop);
-        call.Output.Print(new JsonObject { ["id"] = copy.Id, ["folder"] = folder }, $"Backup {copy.ShortId} of {copy.Subject} is in {Visible.Of(folder)} ({size}).");
+        var size = await BackupLocationOptions.CatalogOf(call, repository).FetchAsync(copy.Id, folder, line => Report.Note(call.Terminal, line), call.Stop);
+        call.Output.Print(new JsonObject { ["id"] = copy.Id, ["folder"] = folder }, $"Backup {copy.ShortId} of {copy.Subject} is in {Visible.Sanitize(folder)} ({size}).");
         return ExitCode.Done;
     }
 
-    private static async Task NoteAsync(Call call, TakeBackupRequest taken)
+    private static async Task AuditAsync(Call call, TakeBackupRequest request)
     {
         try
         {
-            await call.Once(options => call.Daemon.Backups.TakeBackupAsync(taken, options));
+            await call.Once(options => call.Daemon.Backups.TakeBackupAsync(request, options));
         }
-        catch (RpcException older) when (older.StatusCode == StatusCode.Unimplemented)
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {
             // Until 0.6: a daemon of 0.3 notes no such thing, and its backups can be had all the same.
         }

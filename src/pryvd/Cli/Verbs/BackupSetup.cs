@@ -21,59 +21,59 @@ internal static class BackupSetup
     /// <summary>The value of <c>--schedule</c> that disables automatic backups.</summary>
     private const string None = "none";
 
-    private static readonly TimeSpan TrialPatience = TimeSpan.FromSeconds(45);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(45);
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
-        var place = new Argument<string?>("PLACE") { Description = "A folder that all nodes mount, NODE:/FOLDER for a folder on one node, or a restic repository [default: the current location]", Arity = ArgumentArity.ZeroOrOne };
-        var schedule = new Option<string>("--schedule") { Description = $"When automatic backups run: five cron fields, in UTC; 'none' for never [default for a new location: {BackupSettings.UsualSchedule}]", HelpName = "CRON" };
-        var keep = new Option<string>("--keep") { Description = $"How many backups are kept of each instance; 'all' for all of them [default for a new location: {BackupSettings.UsualKeep}]", HelpName = "'daily=7 weekly=4'" };
+        var location = new Argument<string?>("PLACE") { Description = "A folder that all nodes mount, NODE:/FOLDER for a folder on one node, or a restic repository [default: the current location]", Arity = ArgumentArity.ZeroOrOne };
+        var schedule = new Option<string>("--schedule") { Description = $"When automatic backups run: five cron fields, in UTC; 'none' for never [default for a new location: {BackupSettings.DefaultSchedule}]", HelpName = "CRON" };
+        var keep = new Option<string>("--keep") { Description = $"How many backups are kept of each instance; 'all' for all of them [default for a new location: {BackupSettings.DefaultKeep}]", HelpName = "'daily=7 weekly=4'" };
         var rate = new Option<string>("--rate") { Description = "Bandwidth limit in bytes per second", HelpName = "SIZE" };
         var keyFile = new Option<string>("--key-file") { Description = "The key of existing backups at PLACE; - for standard input", HelpName = "FILE" };
         var credentials = new Option<string[]>("--env") { Description = "Secret environment variables for restic, such as AWS_ACCESS_KEY_ID=@FILE; may be repeated", HelpName = "NAME=VALUE", Validators = { result => Flags.CheckPairs(result) } };
         return new Verb(
             "setup", "Set the location, schedule and retention of backups. Creates their key and prints it once",
             "pryvd backup setup /mnt/backups", "pryvd backup setup /mnt/backups --schedule '0 * * * *' --keep 'daily=7 weekly=4 monthly=12'",
-            "pryvd backup setup s3:https://s3.example/bucket --env AWS_ACCESS_KEY_ID=@id --env AWS_SECRET_ACCESS_KEY=@secret", "pryvd backup setup --rate 20MiB") { place, schedule, keep, rate, keyFile, credentials }
-        .Does(kit, async call =>
+            "pryvd backup setup s3:https://s3.example/bucket --env AWS_ACCESS_KEY_ID=@id --env AWS_SECRET_ACCESS_KEY=@secret", "pryvd backup setup --rate 20MiB") { location, schedule, keep, rate, keyFile, credentials }
+        .WithAction(globals, async call =>
         {
-            var known = await BackupPlace.Known(call, reveal: true);
-            var to = call.Optional(place) ?? known.GetValueOrDefault(BackupSettings.ToKey) ?? throw CliException.Usage("Specify where backups go.", "pryvd backup setup /mnt/backups");
-            if (Places.Problem(to) is { } problem)
+            var current = await BackupLocationOptions.ReadSettings(call, reveal: true);
+            var to = call.Optional(location) ?? current.GetValueOrDefault(BackupSettings.ToKey) ?? throw CliException.Usage("Specify where backups go.", "pryvd backup setup /mnt/backups");
+            if (BackupLocations.Validate(to) is { } error)
             {
-                throw CliException.Usage(problem);
+                throw CliException.Usage(error);
             }
 
-            var shown = BackupSettings.Masked(to);
-            var isSame = shown == BackupSettings.Masked(known.GetValueOrDefault(BackupSettings.ToKey) ?? "");
-            var storedKey = isSame ? known.GetValueOrDefault(BackupSettings.PasswordKey) : null;
-            var given = call.Value(keyFile) is { } file ? await BoundedText.Secret(file, "key", call.Terminal, call.Stop) : storedKey;
-            var key = given ?? Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(KeyBytes));
-            var environment = (await VarText.Read(call.Value(credentials) ?? [], VarText.Reading.Text, call.Terminal, call.Stop)).ToDictionary(item => item.Key, item => ExtraVar.Bare(item.Json), StringComparer.Ordinal);
+            var shown = BackupSettings.MaskPasswords(to);
+            var isSame = shown == BackupSettings.MaskPasswords(current.GetValueOrDefault(BackupSettings.ToKey) ?? "");
+            var storedKey = isSame ? current.GetValueOrDefault(BackupSettings.PasswordKey) : null;
+            var existingKey = call.Value(keyFile) is { } file ? await BoundedText.Secret(file, "key", call.Terminal, call.Stop) : storedKey;
+            var key = existingKey ?? Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(KeyBytes));
+            var environment = (await VarText.Read(call.Value(credentials) ?? [], VarText.ValueMode.Text, call.Terminal, call.Stop)).ToDictionary(item => item.Key, item => ExtraVar.Unquote(item.Json), StringComparer.Ordinal);
             if (shown != to)
             {
                 // The location is a readable variable, so the form with the password is stored separately as a secret.
-                environment[Repository.PlaceVariable] = to;
+                environment[Repository.LocationVariable] = to;
             }
 
-            var (kept, scheduled) = (KeptOf(call.Value(keep), known), ScheduleOf(call.Value(schedule), known));
-            var settings = Settings((BackupSettings.ToKey, shown != known.GetValueOrDefault(BackupSettings.ToKey) ? shown : null), (BackupSettings.ScheduleKey, scheduled.Length > 0 && scheduled != known.GetValueOrDefault(BackupSettings.ScheduleKey) ? scheduled : null), (BackupSettings.KeepKey, kept.Length > 0 ? kept : null), (BackupSettings.RateKey, call.Value(rate)))
+            var (retention, scheduled) = (RetentionOf(call.Value(keep), current), ScheduleOf(call.Value(schedule), current));
+            var settings = Settings((BackupSettings.ToKey, shown != current.GetValueOrDefault(BackupSettings.ToKey) ? shown : null), (BackupSettings.ScheduleKey, scheduled.Length > 0 && scheduled != current.GetValueOrDefault(BackupSettings.ScheduleKey) ? scheduled : null), (BackupSettings.KeepKey, retention.Length > 0 ? retention : null), (BackupSettings.RateKey, call.Value(rate)))
                 .Concat(environment.Select(item => Secret(BackupSettings.EnvironmentPrefix + item.Key, item.Value))).Append(Secret(BackupSettings.PasswordKey, key)).ToList();
-            var repository = await OpenAsync(call, shown, key, environment, known);
-            var made = repository.Environment[Repository.PlaceVariable] is ['/', ..] folder && !Directory.Exists(folder) ? folder : null;
+            var repository = await OpenAsync(call, shown, key, environment, current);
+            var createdFolder = repository.Environment[Repository.LocationVariable] is ['/', ..] folder && !Directory.Exists(folder) ? folder : null;
             await RequireServerAsync(call, to);
-            var isNew = await new NewPlace(call, known).SetAsync(repository, settings);
-            var shared = to.StartsWith('/') && SharedFolder.MarkOf(to) is { } mark
-                ? await call.Read(options => call.Daemon.Backups.FindPlaceAsync(new FindPlaceRequest { Folder = to, Mark = mark }, options)) : new FindPlaceReply();
-            foreach (var (ended, _) in new[] { (BackupSettings.KeepKey, kept), (BackupSettings.ScheduleKey, scheduled) }.Where(item => item.Item2.Length == 0 && known.ContainsKey(item.Item1)))
+            var isNew = await new BackupConfigurator(call, current).SetAsync(repository, settings);
+            var shared = to.StartsWith('/') && SharedFolder.FingerprintOf(to) is { } fingerprint
+                ? await call.Read(options => call.Daemon.Backups.FindPlaceAsync(new FindPlaceRequest { Folder = to, Mark = fingerprint }, options)) : new FindPlaceReply();
+            foreach (var (unsetKey, _) in new[] { (BackupSettings.KeepKey, retention), (BackupSettings.ScheduleKey, scheduled) }.Where(item => item.Item2.Length == 0 && current.ContainsKey(item.Item1)))
             {
-                await call.Write((id, options) => call.Daemon.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = ScopeText.Default, Key = ended, RequestId = id }, options));
+                await call.Write((id, options) => call.Daemon.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = ScopeText.Default, Key = unsetKey, RequestId = id }, options));
             }
 
-            Print(call, shown, given is null ? key : null, isNew, shared, kept, scheduled);
-            if (made is not null)
+            Print(call, shown, existingKey is null ? key : null, isNew, shared, retention, scheduled);
+            if (createdFolder is not null)
             {
-                Report.Note(call.Terminal, $"the folder {made} did not exist and was created. If the name is wrong, or a disk should be mounted there, delete it and run the command again.");
+                Report.Note(call.Terminal, $"the folder {createdFolder} did not exist and was created. If the name is wrong, or a disk should be mounted there, delete it and run the command again.");
             }
 
             RequireShared(call, to, shared);
@@ -86,9 +86,9 @@ internal static class BackupSetup
     /// </summary>
     private static async Task RequireServerAsync(Call call, string to)
     {
-        if (Places.NodeOf(to) is { } node && StoreStream.Server is null && (await call.Read(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest(), options))).Nodes.Count > 1)
+        if (BackupLocations.NodeOf(to) is { } node && StoreStream.Server is null && (await call.Read(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest(), options))).Nodes.Count > 1)
         {
-            throw CliException.Failed(StoreStream.Missing(node));
+            throw CliException.Failed(StoreStream.MissingServerMessage(node));
         }
     }
 
@@ -98,21 +98,21 @@ internal static class BackupSetup
     /// </summary>
     private static async Task RequireOpenAsync(Call call, string to)
     {
-        if (Places.NodeOf(to) is null)
+        if (BackupLocations.NodeOf(to) is null)
         {
             return;
         }
 
-        var tried = await call.Once(options => call.Daemon.Backups.FindPlaceAsync(new FindPlaceRequest { Folder = to }, options), TrialPatience);
-        if (tried.Unknown.Count > 0)
+        var probe = await call.Once(options => call.Daemon.Backups.FindPlaceAsync(new FindPlaceRequest { Folder = to }, options), ProbeTimeout);
+        if (probe.Unknown.Count > 0)
         {
-            Report.Note(call.Terminal, $"{Lines.Names(tried.Unknown)} could not test {to}; run the command again when all nodes are reachable.");
+            Report.Note(call.Terminal, $"{Lines.Names(probe.Unknown)} could not test {to}; run the command again when all nodes are reachable.");
         }
 
-        if (tried.Problems.Count > 0)
+        if (probe.Problems.Count > 0)
         {
             throw CliException.Failed(
-                string.Join('\n', tried.Problems.GroupBy(item => item.Value, item => item.Key).Select(same => $"Instances on {Lines.Names([.. same])} cannot be backed up to {to}: {same.Key}")),
+                string.Join('\n', probe.Problems.GroupBy(item => item.Value, item => item.Key).Select(same => $"Instances on {Lines.Names([.. same])} cannot be backed up to {to}: {same.Key}")),
                 "fix the problem and run the command again");
         }
     }
@@ -136,18 +136,18 @@ internal static class BackupSetup
         }
     }
 
-    private static async Task<Repository> OpenAsync(Call call, string to, string key, IReadOnlyDictionary<string, string> given, IReadOnlyDictionary<string, string> known)
+    private static async Task<Repository> OpenAsync(Call call, string to, string key, IReadOnlyDictionary<string, string> credentials, IReadOnlyDictionary<string, string> current)
     {
-        var environment = new Dictionary<string, string>(given, StringComparer.Ordinal) { [Repository.KeyVariable] = key };
-        foreach (var (name, value) in known.Where(item => item.Key.StartsWith(BackupSettings.EnvironmentPrefix, StringComparison.Ordinal)))
+        var environment = new Dictionary<string, string>(credentials, StringComparer.Ordinal) { [Repository.KeyVariable] = key };
+        foreach (var (name, value) in current.Where(item => item.Key.StartsWith(BackupSettings.EnvironmentPrefix, StringComparison.Ordinal)))
         {
             environment.TryAdd(name[BackupSettings.EnvironmentPrefix.Length..], value);
         }
 
-        var repository = await BackupPlace.OpenAsync(call, to, environment);
+        var repository = await BackupLocationOptions.OpenAsync(call, to, environment);
 
         // A new backup folder on a node may only be set up by a user on that node.
-        return repository.Environment[Repository.PlaceVariable].StartsWith("sftp:", StringComparison.Ordinal) && Places.NodeOf(to) is { } node && to != known.GetValueOrDefault(BackupSettings.ToKey)
+        return repository.Environment[Repository.LocationVariable].StartsWith("sftp:", StringComparison.Ordinal) && BackupLocations.NodeOf(to) is { } node && to != current.GetValueOrDefault(BackupSettings.ToKey)
             ? throw CliException.Usage($"The folder is on {node}.", "run this command on that node")
             : repository;
     }
@@ -160,7 +160,7 @@ internal static class BackupSetup
             if (value is not null)
             {
                 var json = JsonValue.Create(value).ToJsonString();
-                settings.Add(BackupSettings.Problem(key, json) is { } problem ? throw CliException.Usage($"{problem}.") : new VarAssignment { Key = key, Json = json });
+                settings.Add(BackupSettings.Validate(key, json) is { } error ? throw CliException.Usage($"{error}.") : new VarAssignment { Key = key, Json = json });
             }
         }
 
@@ -171,30 +171,30 @@ internal static class BackupSetup
 
     /// <summary>Returns the retention policy to use. An existing setup without a policy stays without one.</summary>
     /// <returns>Empty to retain all backups.</returns>
-    private static string KeptOf(string? given, IReadOnlyDictionary<string, string> known) => given == All ? ""
-        : given ?? known.GetValueOrDefault(BackupSettings.KeepKey) ?? (known.ContainsKey(BackupSettings.ToKey) ? "" : BackupSettings.UsualKeep);
+    private static string RetentionOf(string? option, IReadOnlyDictionary<string, string> current) => option == All ? ""
+        : option ?? current.GetValueOrDefault(BackupSettings.KeepKey) ?? (current.ContainsKey(BackupSettings.ToKey) ? "" : BackupSettings.DefaultKeep);
 
     /// <summary>Returns the schedule to use. An existing setup without a schedule stays without one.</summary>
     /// <returns>Empty for no automatic backups.</returns>
-    private static string ScheduleOf(string? given, IReadOnlyDictionary<string, string> known) => given == None ? ""
-        : given ?? known.GetValueOrDefault(BackupSettings.ScheduleKey) ?? (known.ContainsKey(BackupSettings.ToKey) ? "" : BackupSettings.UsualSchedule);
+    private static string ScheduleOf(string? option, IReadOnlyDictionary<string, string> current) => option == None ? ""
+        : option ?? current.GetValueOrDefault(BackupSettings.ScheduleKey) ?? (current.ContainsKey(BackupSettings.ToKey) ? "" : BackupSettings.DefaultSchedule);
 
-    private static void Print(Call call, string to, string? newKey, bool isNew, FindPlaceReply shared, string kept, string scheduled)
+    private static void Print(Call call, string to, string? newKey, bool isNew, FindPlaceReply shared, string retention, string scheduled)
     {
-        var place = Visible.Of(to);
+        var location = Visible.Sanitize(to);
         var json = new JsonObject { ["place"] = to, ["key"] = newKey, ["new"] = isNew, ["missing_on"] = JsonText.Array(shared.Missing, node => JsonValue.Create(node)) };
         string[] lines = newKey is null
-            ? [$"Backups go to {place}."]
-            : [$"Backups go to {place}. Their key is", $"  {newKey}", "The cluster stores it encrypted. Keep it in a safe place outside the cluster, too: if the cluster is lost, the backups cannot be read without it."];
-        (json["keep"], json["schedule"]) = (kept.Length > 0 ? kept : null, scheduled.Length > 0 ? scheduled : null);
+            ? [$"Backups go to {location}."]
+            : [$"Backups go to {location}. Their key is", $"  {newKey}", "The cluster stores it encrypted. Keep it in a safe place outside the cluster, too: if the cluster is lost, the backups cannot be read without it."];
+        (json["keep"], json["schedule"]) = (retention.Length > 0 ? retention : null, scheduled.Length > 0 ? scheduled : null);
         var when = scheduled switch
         {
             "" => "There are no automatic backups: run 'pryvd backup create', or set a --schedule.",
-            BackupSettings.UsualSchedule => "All data is saved each night at 3:00 UTC; --schedule changes that, and 'pryvd backup create' saves it now.",
+            BackupSettings.DefaultSchedule => "All data is saved each night at 3:00 UTC; --schedule changes that, and 'pryvd backup create' saves it now.",
             _ => $"All data is saved automatically at '{scheduled}', in UTC; 'pryvd backup create' saves it now.",
         };
-        call.Output.Print(json, [.. lines, when, kept.Length > 0
-            ? $"Each instance's backups are kept by the policy '{kept}'. Deleted users stay in them until they expire: 'pryvd user erase' shows the date."
+        call.Output.Print(json, [.. lines, when, retention.Length > 0
+            ? $"Each instance's backups are kept by the policy '{retention}'. Deleted users stay in them until they expire: 'pryvd user erase' shows the date."
             : "All backups are kept forever, including the data of deleted users. --keep sets a retention policy, and 'pryvd backup forget' deletes individual backups."]);
     }
 }

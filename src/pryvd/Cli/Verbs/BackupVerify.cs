@@ -6,7 +6,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class BackupVerify
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var instance = new Argument<string?>("INSTANCE") { Description = "Such as core/1", Arity = ArgumentArity.ZeroOrOne };
         var (user, choice) = (new BackupUser(), new BackupChoice());
@@ -14,11 +14,11 @@ internal static class BackupVerify
         return new Verb(
             "verify", "Test whether a backup can be restored: fetch all of it beside the instance, check it, and delete the fetched copy",
             "pryvd backup verify core/1", "pryvd backup verify --user ana") { instance, user.Name, user.Component, choice.From, choice.At, detach }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
-            var place = new BackupPlace();
-            var copies = await choice.AllAsync(call, place, await BackupPlace.CopiesAt(call, await place.OpenAsync(call)).ListAsync(call.Stop));
-            return await BackupRestore.StartAsync(call, choice.Of(call, copies, user.SubjectOr(call, call.Optional(instance), copies)), onlyVerify: true, "", call.Value(detach));
+            var location = new BackupLocationOptions();
+            var copies = await choice.CandidatesAsync(call, location, await BackupLocationOptions.CatalogOf(call, await location.OpenAsync(call)).ListAsync(call.Stop));
+            return await BackupRestore.StartAsync(call, choice.Choose(call, copies, user.SubjectOr(call, call.Optional(instance), copies)), onlyVerify: true, "", call.Value(detach));
         });
     }
 }

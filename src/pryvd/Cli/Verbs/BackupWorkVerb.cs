@@ -11,10 +11,10 @@ namespace Pryvd.Cli.Verbs;
 [SupportedOSPlatform("linux")]
 internal static class BackupWorkVerb
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
-        var verb = new Verb(BackupOrder.Verb, $"Run the backup task in {BackupOrder.Variable} with restic; the daemon starts it", $"pryvd {BackupOrder.Verb}") { Hidden = true };
-        return verb.Does(kit, RunAsync);
+        var verb = new Verb(BackupTaskSpec.Verb, $"Run the backup task in {BackupTaskSpec.Variable} with restic; the daemon starts it", $"pryvd {BackupTaskSpec.Verb}") { Hidden = true };
+        return verb.WithAction(globals, RunAsync);
     }
 
     private static async Task<int> RunAsync(Call call)
@@ -25,6 +25,6 @@ internal static class BackupWorkVerb
         }
 
         await using var driver = new GuardDriver(hooks.Data);
-        return await BackupProcess.RunAsync(call.Terminal.Environment, call.Terminal.Out.WriteLine, new SaveSurroundings(hooks, driver), call.Stop);
+        return await BackupProcess.RunAsync(call.Terminal.Environment, call.Terminal.Out.WriteLine, new SaveHooksRunner(hooks, driver), call.Stop);
     }
 }

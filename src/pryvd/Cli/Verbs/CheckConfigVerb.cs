@@ -10,32 +10,32 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class CheckConfigVerb
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var file = new Argument<string>("FILE") { Description = "A settings file" };
         return new Verb("check-config", "Check a settings file and print every error", $"pryvd check-config {DaemonOptions.DefaultConfigFile}") { file }
-        .Does(kit, call => Task.FromResult(Check(call, call.Value(file))));
+        .WithAction(globals, call => Task.FromResult(Check(call, call.Value(file))));
     }
 
     private static int Check(Call call, string file)
     {
         var result = DaemonConfiguration.Check(file);
-        var problems = result.Options is { } options ? RemoteCallers.Faults(options) : result.Problems;
+        var errors = result.Options is { } options ? RemoteAccess.Validate(options) : result.Errors;
         if (call.Output.IsJson)
         {
-            call.Output.Print(new JsonObject { ["ok"] = problems.Count == 0, ["problems"] = JsonText.Array(problems, Shape) });
+            call.Output.Print(new JsonObject { ["ok"] = errors.Count == 0, ["problems"] = JsonText.Array(errors, ToJson) });
         }
-        else if (problems.Count == 0)
+        else if (errors.Count == 0)
         {
-            call.Output.Print(new JsonObject(), $"{Visible.Of(file)} is good.");
+            call.Output.Print(new JsonObject(), $"{Visible.Sanitize(file)} is good.");
         }
         else
         {
-            Report.Problems(call.Terminal, problems.Select(problem => problem.ToString()));
+            Report.Errors(call.Terminal, errors.Select(error => error.ToString()));
         }
 
-        return problems.Count == 0 ? ExitCode.Done : ExitCode.Failed;
+        return errors.Count == 0 ? ExitCode.Done : ExitCode.Failed;
     }
 
-    private static JsonObject Shape(ConfigProblem problem) => new() { ["where"] = problem.Where, ["message"] = problem.Message };
+    private static JsonObject ToJson(ConfigError error) => new() { ["where"] = error.Where, ["message"] = error.Message };
 }

@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentAdopt
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var instance = ComponentArguments.Instance();
         var from = new Option<string>("--from")
@@ -17,17 +17,17 @@ internal static class ComponentAdopt
             HelpName = "[NODE:]FOLDER",
             Required = true,
         };
-        var asOf = Since.Moment("--as-of", "When the folder's data was current, if its marker is missing and users were removed from the instance: users removed after that time are deleted from it before it serves");
+        var asOf = Since.TimeOption("--as-of", "When the folder's data was current, if its marker is missing and users were removed from the instance: users removed after that time are deleted from it before it serves");
         return new Verb("adopt", "Make a folder the data of an instance that lost its own", "pryvd component adopt core/1 --from /srv/core-1.backup", "pryvd component adopt core/1 --from n3:/srv/core-1") { instance, from, asOf }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var (name, folder) = (call.Value(instance), call.Value(from)!);
             var at = folder.StartsWith('/') ? -1 : folder.IndexOf(':', StringComparison.Ordinal);
             var (node, path) = at < 0 ? ("", folder) : (folder[..at], folder[(at + 1)..]);
-            var reply = await ComponentForgetData.Decide(call, new DecideDataRequest { Instance = name, Adopt = path, Node = node, AsOfMs = Since.MomentMs(call, call.Value(asOf)) ?? 0 });
+            var reply = await ComponentForgetData.Decide(call, new DecideDataRequest { Instance = name, Adopt = path, Node = node, AsOfMs = Since.TimeMs(call, call.Value(asOf)) ?? 0 });
             call.Output.Print(
-                ComponentForgetData.Shape(name, reply),
-                Visible.Of($"{name} has the data of {folder} now, in {reply.Folder} on node {reply.Node}; 'pryvd component explain {name}' shows the next steps."));
+                ComponentForgetData.ToJson(name, reply),
+                Visible.Sanitize($"{name} has the data of {folder} now, in {reply.Folder} on node {reply.Node}; 'pryvd component explain {name}' shows the next steps."));
         });
     }
 }

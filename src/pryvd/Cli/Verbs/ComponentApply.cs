@@ -6,7 +6,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentApply
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var files = ComponentArguments.Files();
         var ifVersion = Flags.IfVersion();
@@ -17,10 +17,10 @@ internal static class ComponentApply
         return new Verb(
             "apply", "Apply component files to the cluster, all or nothing", "pryvd component apply core.yaml registry.yaml",
             "pryvd component apply core.yaml --yes --timeout 2m", "pryvd component apply compose.yaml", "pryvd component apply wiki.yaml --pull") { files, ifVersion, pull, detach, yes }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
-            var given = await ComponentFiles.Read(call, call.Value(files), call.Value(pull));
-            await new Applying(call, given).Run(call.Value(yes), call.Value(detach), call.Value(ifVersion));
+            var loaded = await ComponentFiles.Read(call, call.Value(files), call.Value(pull));
+            await new ApplyFlow(call, loaded).Run(call.Value(yes), call.Value(detach), call.Value(ifVersion));
         });
     }
 }

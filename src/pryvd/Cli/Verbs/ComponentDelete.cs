@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentDelete
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
         var ifVersion = Flags.IfVersion();
@@ -19,20 +19,20 @@ internal static class ComponentDelete
         return new Verb(
             "delete", "Stop and remove all instances of a component, then the component; for a week, 'component rollback' restores it with its data",
             "pryvd component delete core", "pryvd component delete core --purge") { name, ifVersion, purge, detach, yes }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var (component, isPurge) = (call.Value(name), call.Value(purge));
             if (!call.Value(yes))
             {
-                var left = "their data will be deleted permanently.";
+                var dataOutcome = "their data will be deleted permanently.";
                 if (!isPurge)
                 {
                     // Reading the component first avoids a prompt for one that does not exist.
                     var current = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component }, options));
-                    left = current.AfterDelete.Length > 0 ? current.AfterDelete : "its data stays on its nodes.";
+                    dataOutcome = current.AfterDelete.Length > 0 ? current.AfterDelete : "its data stays on its nodes.";
                 }
 
-                await Question.Confirm(call, yes: false, $"All instances of {Visible.Of(component)} will be stopped and removed; {Visible.Of(left)}");
+                await Question.Confirm(call, yes: false, $"All instances of {Visible.Sanitize(component)} will be stopped and removed; {Visible.Sanitize(dataOutcome)}");
             }
 
             var reply = await call.Write((id, options) =>
@@ -45,17 +45,17 @@ internal static class ComponentDelete
 
                 return call.Daemon.Components.DeleteComponentAsync(request, options);
             });
-            call.Output.Print(Shapes.Write(reply), isPurge
-                ? $"{Visible.Of(component)} is being deleted with all its data."
-                : $"{Visible.Of(component)} is being deleted; it is gone when 'pryvd component list' no longer shows it.");
+            call.Output.Print(JsonViews.Write(reply), isPurge
+                ? $"{Visible.Sanitize(component)} is being deleted with all its data."
+                : $"{Visible.Sanitize(component)} is being deleted; it is gone when 'pryvd component list' no longer shows it.");
             if (isPurge && reply.Notes.Count == 0)
             {
                 // Until 0.6: a node of 0.3 does not know what it was asked for.
-                throw CliException.Failed($"The data of {Visible.Of(component)} stays on its nodes: this node runs version 0.3.", "Run the command on another node, or upgrade this one");
+                throw CliException.Failed($"The data of {Visible.Sanitize(component)} stays on its nodes: this node runs version 0.3.", "Run the command on another node, or upgrade this one");
             }
 
-            VarSet.Note(call, reply.Notes);
-            await (call.Value(detach) ? Task.CompletedTask : new EndWait(call, component).Gone());
+            VarSet.PrintNotes(call, reply.Notes);
+            await (call.Value(detach) ? Task.CompletedTask : new EndWait(call, component).Deleted());
             if (isPurge)
             {
                 await new CopyListing(call).NoteAfterPurgeAsync(component);

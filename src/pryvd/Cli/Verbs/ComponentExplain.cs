@@ -8,18 +8,18 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentExplain
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var instance = ComponentArguments.Instance();
         var stale = Flags.Stale();
         return new Verb("explain", "Say why an instance is where it is, and what it waits for", "pryvd component explain core/0") { instance, stale }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new ExplainInstanceRequest { Instance = call.Value(instance), Mode = call.Mode(stale) };
             var reply = await call.Read(options => call.Daemon.Components.ExplainInstanceAsync(request, options));
             if (call.Output.IsJson)
             {
-                call.Output.Print(Shape(reply));
+                call.Output.Print(ToJson(reply));
                 return;
             }
 
@@ -32,11 +32,11 @@ internal static class ComponentExplain
     {
         if (reply.Instance is { } instance)
         {
-            call.Terminal.Out.WriteLine(Visible.Of(ComponentText.Line(instance)));
-            Past(call, instance);
+            call.Terminal.Out.WriteLine(Visible.Sanitize(ComponentFormatter.Line(instance)));
+            PrintHistory(call, instance);
             if (instance.Reason.Length > 0)
             {
-                call.Terminal.Out.WriteLine(Visible.Of(instance.Reason));
+                call.Terminal.Out.WriteLine(Visible.Sanitize(instance.Reason));
             }
         }
 
@@ -45,26 +45,26 @@ internal static class ComponentExplain
             Nodes(call, reply);
         }
 
-        reply.Next.ToList().ForEach(line => call.Terminal.Out.WriteLine(Visible.Of("next: " + line)));
+        reply.Next.ToList().ForEach(line => call.Terminal.Out.WriteLine(Visible.Sanitize("next: " + line)));
         call.Output.Age(reply.Info);
     }
 
-    private static void Past(Call call, Instance instance)
+    private static void PrintHistory(Call call, Instance instance)
     {
-        if (ComponentText.SinceMs(instance) > 0)
+        if (ComponentFormatter.SinceMs(instance) > 0)
         {
             call.Terminal.Out.WriteLine($"{instance.State} since {call.Output.Time(instance.SinceMs)}");
         }
 
         if (instance.Standby is { } standby)
         {
-            call.Terminal.Out.WriteLine(Visible.Of(
+            call.Terminal.Out.WriteLine(Visible.Sanitize(
                 $"its standby on {standby.Node} {(standby.MomentMs == 0 ? "is not complete yet" : $"has the data of {call.Output.Time(standby.MomentMs)}")}{(standby.Problem == "" ? "" : $": {standby.Problem}")}"));
         }
 
         if (instance.Restarts is { } restarts)
         {
-            call.Terminal.Out.WriteLine(Visible.Of(
+            call.Terminal.Out.WriteLine(Visible.Sanitize(
                 $"it exited unexpectedly {(restarts.Count == 1 ? "once" : $"{restarts.Count} times")} within a day, last at {call.Output.Time(restarts.LastMs)}: {restarts.Last}"));
         }
     }
@@ -80,9 +80,9 @@ internal static class ComponentExplain
         table.Print(call.Terminal);
     }
 
-    private static JsonObject Shape(ExplainInstanceReply reply) => new()
+    private static JsonObject ToJson(ExplainInstanceReply reply) => new()
     {
-        ["instance"] = reply.Instance is null ? null : ComponentShapes.Instance(reply.Instance),
+        ["instance"] = reply.Instance is null ? null : ComponentJson.Instance(reply.Instance),
         ["nodes"] = JsonText.Array(reply.Nodes, node => new JsonObject
         {
             ["node"] = node.Node,
@@ -92,6 +92,6 @@ internal static class ComponentExplain
             ["reasons"] = JsonText.Array(node.Reasons, reason => JsonValue.Create(reason)),
         }),
         ["next"] = JsonText.Array(reply.Next, line => JsonValue.Create(line)),
-        ["info"] = Shapes.Info(reply.Info),
+        ["info"] = JsonViews.Info(reply.Info),
     };
 }

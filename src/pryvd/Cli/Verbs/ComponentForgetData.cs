@@ -9,27 +9,27 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentForgetData
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var (instance, yes) = (ComponentArguments.Instance(), Flags.Yes());
         var to = new Option<string>("--to") { Description = "Name of the target node [default: its current node or, if that was removed, one that the cluster chooses]", HelpName = "NODE" };
         return new Verb("forget-data", "Let an instance that lost its data begin with an empty folder", "pryvd component forget-data core/1") { instance, to, yes }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var name = call.Value(instance);
-            var left = call.Terminal.CanAsk && !call.Value(yes) ? await LostInstances.Left(call, name) : null;
+            var recovery = call.Terminal.CanPrompt && !call.Value(yes) ? await LostInstances.RecoveryOption(call, name) : null;
             await Question.Confirm(
-                call, call.Value(yes), $"{Visible.Of(name)} will begin with an empty folder. All its previous data is abandoned and will not be used even if it reappears later.{(left is null ? "" : $" Some of it can still be recovered: {left}.")}");
+                call, call.Value(yes), $"{Visible.Sanitize(name)} will begin with an empty folder. All its previous data is abandoned and will not be used even if it reappears later.{(recovery is null ? "" : $" Some of it can still be recovered: {recovery}.")}");
             var reply = await Decide(call, new DecideDataRequest { Instance = name, Forget = true, Node = call.Value(to) ?? "" });
             var aside = reply.PutAside == "" ? "" : $" Files that were there without a marker have been moved to {reply.PutAside}.";
-            call.Output.Print(Shape(name, reply), Visible.Of($"{name} begins with an empty folder, {reply.Folder} on node {reply.Node}.{aside}"));
+            call.Output.Print(ToJson(name, reply), Visible.Sanitize($"{name} begins with an empty folder, {reply.Folder} on node {reply.Node}.{aside}"));
         });
     }
 
     public static Task<DecideDataReply> Decide(Call call, DecideDataRequest request) =>
         call.Once(options => call.Daemon.Components.DecideDataAsync(request, options));
 
-    public static JsonObject Shape(string instance, DecideDataReply reply) => new()
+    public static JsonObject ToJson(string instance, DecideDataReply reply) => new()
     {
         ["instance"] = instance,
         ["node"] = reply.Node,

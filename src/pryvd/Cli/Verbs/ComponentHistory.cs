@@ -8,19 +8,19 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentHistory
 {
-    private const int MostFields = 3;
+    private const int MaxFields = 3;
 
     /// <summary>The outcome of a version that is current, or was replaced before it became healthy.</summary>
     private const string Open = "open";
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
         var stale = Flags.Stale();
         return new Verb(
             "history", "Show the versions of a component, the newest first: who made them, what changed, and what became of them",
             "pryvd component history core") { name, stale }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var history = await Versions.Read(call, call.Value(name), call.Mode(stale));
             var table = new TextTable("VERSION", "CHANGED", "BY", "FATE", "DIFFERS", "WHY");
@@ -32,15 +32,15 @@ internal static class ComponentHistory
                     fate = item == history.Versions[0] && history.Deleted is null ? "present" : "";
                 }
 
-                table.Row($"{item.Version}", item.TimeMs == 0 ? "" : call.Output.Time(item.TimeMs), Lines.Person(item.Actor), fate, Differs(item), item.Reason == "" ? item.Cause : item.Reason);
+                table.Row($"{item.Version}", item.TimeMs == 0 ? "" : call.Output.Time(item.TimeMs), Lines.ActorName(item.Actor), fate, Differs(item), item.Reason == "" ? item.Cause : item.Reason);
             }
 
-            var json = new JsonObject { ["versions"] = JsonText.Array(history.Versions, Shape), ["rollback_to"] = history.RollbackTo == 0 ? null : history.RollbackTo, ["info"] = Shapes.Info(history.Info) };
-            json["deleted"] = history.Deleted is null ? null : ComponentShapes.Deleted(history.Deleted);
+            var json = new JsonObject { ["versions"] = JsonText.Array(history.Versions, ToJson), ["rollback_to"] = history.RollbackTo == 0 ? null : history.RollbackTo, ["info"] = JsonViews.Info(history.Info) };
+            json["deleted"] = history.Deleted is null ? null : ComponentJson.Deleted(history.Deleted);
             call.Output.Print(json, table, "no versions are stored yet: the history starts with the next change after all nodes run this version of pryvd.");
             if (history.Deleted is { } deleted && !call.Output.IsJson)
             {
-                Report.Note(call.Terminal, ComponentText.Deleted(call.Output, deleted));
+                Report.Note(call.Terminal, ComponentFormatter.Deleted(call.Output, deleted));
             }
 
             call.Output.Age(history.Info);
@@ -50,10 +50,10 @@ internal static class ComponentHistory
     private static string Differs(ComponentVersion item)
     {
         var fields = item.Words.Count > 0 ? item.Words : item.Fields;
-        return string.Join(", ", fields.Take(MostFields).Select(field => field.Path)) + (fields.Count > MostFields ? $" and {fields.Count - MostFields} more" : "");
+        return string.Join(", ", fields.Take(MaxFields).Select(field => field.Path)) + (fields.Count > MaxFields ? $" and {fields.Count - MaxFields} more" : "");
     }
 
-    private static JsonObject Shape(ComponentVersion item) => new()
+    private static JsonObject ToJson(ComponentVersion item) => new()
     {
         ["version"] = item.Version,
         ["time"] = item.TimeMs == 0 ? null : Times.Rfc3339(item.TimeMs),
@@ -61,7 +61,7 @@ internal static class ComponentHistory
         ["cause"] = JsonText.OrNull(item.Cause),
         ["fate"] = item.Fate,
         ["reason"] = JsonText.OrNull(item.Reason),
-        ["fields"] = ComponentShapes.Fields(item.Fields),
+        ["fields"] = ComponentJson.Fields(item.Fields),
         ["spec"] = JsonText.Value(item.SpecJson),
     };
 }

@@ -13,7 +13,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentImport
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var file = new Argument<string[]>("FILE") { Description = "A compose file with its override files, a systemd unit with or without its timer, the name of a local unit, or a crontab; - for standard input", Arity = ArgumentArity.OneOrMore };
         var separate = new Option<bool>("--separate") { Description = "Create one component per service; they find each other through cluster variables" };
@@ -24,33 +24,33 @@ internal static class ComponentImport
             "import", "Convert a compose project, a systemd unit or a crontab to components, and show what differs", "pryvd component import compose.yaml > wiki.yaml",
             "pryvd component import compose.yaml production.yaml > wiki.yaml", "pryvd component import compose.yaml --output-dir components", "pryvd component import nginx.service > nginx.yaml", "crontab -l | pryvd component import -")
             { file, separate, secrets, folder, yes }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var (path, text, others) = await Text(call, call.Value(file)!);
-            var around = ComposeFolder.Of(call.Terminal.Environment, path, ".", others);
+            var environment = ComposeFolder.CreateEnvironment(call.Terminal.Environment, path, ".", others);
             var isSeparate = call.Value(separate) || call.Value(folder) is not null;
-            if (!isSeparate && ComposeFile.IsOne(text) && ComposeProject.Import(path, text, around) is { Fault: null } project)
+            if (!isSeparate && ComposeFile.IsComposeFile(text) && ComposeProject.Import(path, text, environment) is { Fault: null } project)
             {
-                around = (await KnownProject.IfReachableAsync(call, project)).Beside(around);
+                environment = (await ExistingProject.IfReachableAsync(call, project)).AddTo(environment);
             }
 
             if (call.Value(secrets))
             {
-                await call.Terminal.Out.WriteAsync(Secrets(path, text, around, isSeparate));
+                await call.Terminal.Out.WriteAsync(Secrets(path, text, environment, isSeparate));
                 return;
             }
 
-            var imported = Imported(path == "-" ? "standard input" : path, text, around, isSeparate);
+            var imported = Imported(path == "-" ? "standard input" : path, text, environment, isSeparate);
             if (imported.Fault is { } fault)
             {
                 throw CliException.Failed(fault.ToString());
             }
 
             var files = call.Value(folder) is { } target ? await Write(call, imported.Components, target, call.Value(yes)) : [];
-            call.Output.Print(Shape(imported, files), files.Count > 0 ? [$"Apply them with: pryvd component apply {string.Join(' ', files)}"] : [.. Documents(imported.Components)]);
+            call.Output.Print(ToJson(imported, files), files.Count > 0 ? [$"Apply them with: pryvd component apply {string.Join(' ', files)}"] : [.. Documents(imported.Components)]);
             if (!call.Output.IsJson)
             {
-                imported.Notes.ToList().ForEach(note => call.Terminal.Error.WriteLine(Visible.Of(note.ToString())));
+                imported.Notes.ToList().ForEach(note => call.Terminal.Error.WriteLine(Visible.Sanitize(note.ToString())));
                 if (imported.KeepData)
                 {
                     Report.Note(call.Terminal, "it keeps data, which is not backed up until you run 'pryvd backup setup'.");
@@ -59,20 +59,20 @@ internal static class ComponentImport
         });
     }
 
-    private static string Secrets(string path, string text, ComposeSurroundings around, bool isSeparate)
+    private static string Secrets(string path, string text, ComposeEnvironment environment, bool isSeparate)
     {
-        if (Crontab.IsOne(text))
+        if (Crontab.IsCrontab(text))
         {
             throw CliException.Failed("There are no separate secrets to import from a crontab.", "without --secrets this command creates components that contain all its variables");
         }
 
-        if (isSeparate || UnitFiles.IsOne(text))
+        if (isSeparate || UnitFiles.IsUnit(text))
         {
-            var components = Imported(path, text, around, isSeparate);
+            var components = Imported(path, text, environment, isSeparate);
             return components.Fault is { } broken ? throw CliException.Failed(broken.ToString()) : Vars(components.Secrets);
         }
 
-        var project = ComposeProject.Import(path, text, around);
+        var project = ComposeProject.Import(path, text, environment);
         return project.Fault is { } fault ? throw CliException.Failed(fault.ToString()) : Vars(project.Secrets.Select(secret => new ImportedSecret(project.Name, secret.Key, secret.Value)));
     }
 
@@ -92,11 +92,11 @@ internal static class ComponentImport
         var found = new List<(string Path, string Text)>();
         foreach (var path in paths)
         {
-            found.Add(await Named(call, path));
+            found.Add(await ReadFileOrUnit(call, path));
         }
 
-        var units = found.Count(file => UnitFiles.IsOne(file.Text));
-        if (paths.Length == 1 || (units == 0 && !found.Exists(file => Crontab.IsOne(file.Text))))
+        var units = found.Count(file => UnitFiles.IsUnit(file.Text));
+        if (paths.Length == 1 || (units == 0 && !found.Exists(file => Crontab.IsCrontab(file.Text))))
         {
             return (found[0].Path, found[0].Text, paths[1..]);
         }
@@ -113,7 +113,7 @@ internal static class ComponentImport
     /// Reads a file, or finds a local systemd unit by name. An instance of a template unit gets the template's text and keeps its
     /// own name.
     /// </summary>
-    private static async Task<(string Path, string Text)> Named(Call call, string path) => path != "-" && !Path.Exists(path) && UnitFiles.Find(path, File.Exists) is { } found
+    private static async Task<(string Path, string Text)> ReadFileOrUnit(Call call, string path) => path != "-" && !Path.Exists(path) && UnitFiles.Find(path, File.Exists) is { } found
         ? (Path.Combine(Path.GetDirectoryName(found)!, Path.GetFileName(path)), $"# {found}\n{await Text(call, found)}")
         : (path, await Text(call, path));
 
@@ -121,24 +121,24 @@ internal static class ComponentImport
         ? BoundedText.FromStream(call.Terminal.In, "standard input", ComposeFolder.MaxBytes, call.Stop)
         : BoundedText.FromFile(path, ComposeFolder.MaxBytes, call.Stop);
 
-    private static ImportedComponents Imported(string name, string text, ComposeSurroundings around, bool isSeparate)
+    private static ImportedComponents Imported(string name, string text, ComposeEnvironment environment, bool isSeparate)
     {
-        if (UnitFiles.IsOne(text))
+        if (UnitFiles.IsUnit(text))
         {
-            return UnitFiles.Import(name, text, around);
+            return UnitFiles.Import(name, text, environment);
         }
 
-        if (Crontab.IsOne(text))
+        if (Crontab.IsCrontab(text))
         {
-            return Crontab.Import(name, text, around);
+            return Crontab.Import(name, text, environment);
         }
 
         if (isSeparate)
         {
-            return ComposeFile.Import(name, text, around);
+            return ComposeFile.Import(name, text, environment);
         }
 
-        var project = ComposeProject.Import(name, text, around);
+        var project = ComposeProject.Import(name, text, environment);
         return new ImportedComponents(project.Fault is null ? [new ImportedComponent(project.Name, project.Yaml)] : [], project.Notes, project.Fault) { KeepData = project.Folders.Any(folder => !folder.IsFile) };
     }
 
@@ -166,7 +166,7 @@ internal static class ComponentImport
         return files;
     }
 
-    private static JsonObject Shape(ImportedComponents imported, IReadOnlyList<string> files) => new()
+    private static JsonObject ToJson(ImportedComponents imported, IReadOnlyList<string> files) => new()
     {
         ["components"] = JsonText.Array(imported.Components.Select((component, i) => (component, File: files.ElementAtOrDefault(i))), item => new JsonObject
         {

@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentMove
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var instance = ComponentArguments.Instance();
         var to = new Option<string>("--to") { Description = "Name of the target node [default: the node with its standby, otherwise one that the cluster chooses]", HelpName = "NODE" };
@@ -21,16 +21,16 @@ internal static class ComponentMove
         return new Verb(
             "move", "Move an instance to another node together with its data. It runs while most is copied, and a failure leaves it where it was",
             "pryvd component move core/1 --to n3", "pryvd component move core/1 --limit 50MiB/s --detach") { instance, to, limit, keep, verify, mayLeave, cause, detach }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new MoveInstanceRequest { Instance = call.Value(instance), To = call.Value(to) ?? "", Limit = call.Value(limit) ?? 0, Verify = call.Value(verify), MayLeave = call.Value(mayLeave), Cause = call.Value(cause) ?? "" };
-            if (call.Value(keep) is { } kept)
+            if (call.Value(keep) is { } retention)
             {
-                request.KeepMs = (long)kept.TotalMilliseconds;
+                request.KeepMs = (long)retention.TotalMilliseconds;
             }
 
             var reply = await call.Write(request, options => call.Daemon.Jobs.MoveInstanceAsync(request, options));
-            return await JobStart.FollowAsync(call, reply, call.Value(detach), $"moves {Visible.Of(request.Instance)}");
+            return await JobStart.FollowAsync(call, reply, call.Value(detach), $"moves {Visible.Sanitize(request.Instance)}");
         });
     }
 }

@@ -5,10 +5,10 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentPause
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
         return new Verb("pause", "Pause the update of a component: no further instance gets a new version until 'resume'", "pryvd component pause core") { name }
-        .Does(kit, call => ComponentChange.Run(call, call.Value(name), "pause", "gets no new version now; its instances keep running"));
+        .WithAction(globals, call => ComponentChange.Run(call, call.Value(name), "pause", "gets no new version now; its instances keep running"));
     }
 }

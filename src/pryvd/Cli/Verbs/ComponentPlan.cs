@@ -11,23 +11,23 @@ internal static class ComponentPlan
     private const int Changes = 1;
     private const int Error = 255;
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var files = ComponentArguments.Files();
         return new Verb(
             "plan", "Show what applying files would change (exit 0: nothing, 1: something, 255: an error)", "pryvd component plan core.yaml") { files }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             try
             {
-                var given = await ComponentFiles.Read(call, call.Value(files));
-                var plan = given.Secrets.Without(await call.Read(options => call.Daemon.Components.PlanComponentsAsync(new PlanComponentsRequest { Files = { given.Files } }, options)));
-                call.Output.Print(ComponentShapes.Plan(plan), [.. ComponentText.Lines(plan).Concat(given.Secrets.Lines).Select(Visible.InFile)]);
-                return ComponentText.Changes(plan) || given.Secrets.Values.Count > 0 ? Changes : ExitCode.Done;
+                var loaded = await ComponentFiles.Read(call, call.Value(files));
+                var plan = loaded.Secrets.RemoveResolvedWaits(await call.Read(options => call.Daemon.Components.PlanComponentsAsync(new PlanComponentsRequest { Files = { loaded.Files } }, options)));
+                call.Output.Print(ComponentJson.Plan(plan), [.. ComponentFormatter.Lines(plan).Concat(loaded.Secrets.Lines).Select(Visible.InFile)]);
+                return ComponentFormatter.Changes(plan) || loaded.Secrets.Values.Count > 0 ? Changes : ExitCode.Done;
             }
             catch (Exception e)
             {
-                Report.Failure(kit.Terminal, await call.Explain(e), call.WantsJsonErrors);
+                Report.Failure(globals.Terminal, await call.Explain(e), call.WantsJsonErrors);
                 return Error;
             }
         });

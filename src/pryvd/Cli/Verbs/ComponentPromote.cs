@@ -5,16 +5,16 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentPromote
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
         return new Verb(
             "promote", "Continue an update past a waiting canary, without waiting for each instance to stay healthy", "pryvd component promote core") { name }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
-            var before = await ComponentChange.Look(call, call.Value(name));
-            await ComponentChange.Run(call, call.Value(name), "promote", before is { Update.State: "paused", Name: var held }
-                ? $"is promoted, but paused: it continues after 'pryvd component resume {held}'"
+            var before = await ComponentChange.Get(call, call.Value(name));
+            await ComponentChange.Run(call, call.Value(name), "promote", before is { Update.State: "paused", Name: var paused }
+                ? $"is promoted, but paused: it continues after 'pryvd component resume {paused}'"
                 : "continues with its new version");
         });
     }

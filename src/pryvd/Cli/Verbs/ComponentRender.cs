@@ -7,33 +7,33 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentRender
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var (instance, reveal) = (ComponentArguments.Instance(), Flags.Reveal());
         return new Verb(
             "render", "Show the environment and the files that an instance would start with now (exit 1: something cannot be rendered)",
             "pryvd component render core/0", "pryvd component render core/0 --reveal -o json") { instance, reveal }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new RenderInstanceRequest { Instance = call.Value(instance), Reveal = call.Value(reveal) };
             var reply = await call.Read(options => call.Daemon.Components.RenderInstanceAsync(request, options));
-            call.Output.Print(Shape(request.Instance, reply), Lines(request.Instance, reply));
+            call.Output.Print(ToJson(request.Instance, reply), Lines(request.Instance, reply));
             return reply.Problem == "" && reply.Files.All(file => file.Problem == "") ? ExitCode.Done : ExitCode.Failed;
         });
     }
 
     private static string[] Lines(string instance, RenderInstanceReply reply) =>
     [
-        Visible.Of($"{instance} on node {reply.Node}{(reply.Problem == "" ? "" : $" cannot start: {reply.Problem}")}"),
-        .. reply.Environment.OrderBy(item => item.Key, StringComparer.Ordinal).Select(item => Visible.Of($"  {item.Key}={item.Value}")),
+        Visible.Sanitize($"{instance} on node {reply.Node}{(reply.Problem == "" ? "" : $" cannot start: {reply.Problem}")}"),
+        .. reply.Environment.OrderBy(item => item.Key, StringComparer.Ordinal).Select(item => Visible.Sanitize($"  {item.Key}={item.Value}")),
         .. reply.Files.SelectMany(Lines),
     ];
 
     private static IEnumerable<string> Lines(RenderedFile file) => file.Problem != ""
-        ? [Visible.Of($"{file.Path} cannot be rendered: {file.Problem}")]
-        : file.Content.TrimEnd('\n').Split('\n').Select(line => Visible.Of("  " + line)).Prepend(Visible.Of($"{file.Path} ({file.Mode})"));
+        ? [Visible.Sanitize($"{file.Path} cannot be rendered: {file.Problem}")]
+        : file.Content.TrimEnd('\n').Split('\n').Select(line => Visible.Sanitize("  " + line)).Prepend(Visible.Sanitize($"{file.Path} ({file.Mode})"));
 
-    private static JsonObject Shape(string instance, RenderInstanceReply reply) => new()
+    private static JsonObject ToJson(string instance, RenderInstanceReply reply) => new()
     {
         ["instance"] = instance,
         ["node"] = reply.Node,

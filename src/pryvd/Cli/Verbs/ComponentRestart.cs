@@ -9,9 +9,9 @@ namespace Pryvd.Cli.Verbs;
 internal static class ComponentRestart
 {
     private const string Change = "restart";
-    private const string Said = "is being restarted";
+    private const string Outcome = "is being restarted";
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var target = ComponentArguments.Target();
         var atOnce = new Option<bool>("--all-at-once") { Description = "Restart all instances at the same time; nothing serves meanwhile" };
@@ -20,48 +20,48 @@ internal static class ComponentRestart
         return new Verb(
             Change, "Restart a component, one instance after the other, each when the one before is healthy [at most 5m for each, or --timeout]; or one instance or part of it",
             "pryvd component restart core", "pryvd component restart core/0", "pryvd component restart wiki/worker", "pryvd component restart core --all-at-once") { target, atOnce, detach, yes }
-        .Does(kit, call =>
+        .WithAction(globals, call =>
         {
             var name = call.Value(target);
             if (!name.Contains('/', StringComparison.Ordinal))
             {
-                return Whole(call, name, call.Value(atOnce), call.Value(detach), call.Value(yes));
+                return RestartComponent(call, name, call.Value(atOnce), call.Value(detach), call.Value(yes));
             }
 
-            return InstanceId.TryParse(name, out _) ? One(call, name, call.Value(detach)) : new PartRestart(call, name).Run(call.Value(detach));
+            return InstanceId.TryParse(name, out _) ? RestartInstance(call, name, call.Value(detach)) : new PartRestart(call, name).Run(call.Value(detach));
         });
     }
 
     /// <summary>
     /// Waits for the restart. An unhealthy result is only reported as a note, because the restart itself was carried out.
     /// </summary>
-    private static async Task Await(Call call, string component, string? only)
+    private static async Task WaitHealthy(Call call, string component, string? only)
     {
         try
         {
             await new RestartWait(call, component) { Only = only }.Run();
         }
-        catch (CliException unwell) when (!call.Stop.IsCancellationRequested)
+        catch (CliException failure) when (!call.Stop.IsCancellationRequested)
         {
-            Report.Note(call.Terminal, $"{unwell.Message}{(unwell.Hint is { } hint ? $" {hint}." : "")}");
+            Report.Note(call.Terminal, $"{failure.Message}{(failure.Hint is { } hint ? $" {hint}." : "")}");
         }
     }
 
-    private static async Task One(Call call, string name, bool isDetached)
+    private static async Task RestartInstance(Call call, string name, bool isDetached)
     {
-        var component = await ComponentChange.Look(call, name.Split('/')[0]);
-        var isOutOfReach = component?.Instances.FirstOrDefault(instance => instance.Id == name) is { State: ComponentText.Unknown };
-        await (isOutOfReach
+        var component = await ComponentChange.Get(call, name.Split('/')[0]);
+        var isUnreachable = component?.Instances.FirstOrDefault(instance => instance.Id == name) is { State: ComponentFormatter.Unknown };
+        await (isUnreachable
             ? ComponentChange.Run(call, name, Change, "is unreachable", $"it restarts when its node is back, and 'pryvd component explain {name}' says what is wrong")
-            : ComponentChange.Run(call, name, Change, Said));
-        await (isOutOfReach || isDetached ? Task.CompletedTask : Await(call, name.Split('/')[0], name));
+            : ComponentChange.Run(call, name, Change, Outcome));
+        await (isUnreachable || isDetached ? Task.CompletedTask : WaitHealthy(call, name.Split('/')[0], name));
     }
 
-    private static async Task Whole(Call call, string name, bool isAtOnce, bool isDetached, bool yes)
+    private static async Task RestartComponent(Call call, string name, bool isAtOnce, bool isDetached, bool yes)
     {
-        var component = await ComponentChange.Look(call, name);
-        var running = component.Instances.Count(ComponentText.Runs);
-        if (component.Instances.Any(instance => instance.State == ComponentText.Scheduled))
+        var component = await ComponentChange.Get(call, name);
+        var running = component.Instances.Count(ComponentFormatter.Runs);
+        if (component.Instances.Any(instance => instance.State == ComponentFormatter.Scheduled))
         {
             await ComponentChange.Run(call, name, Change, "runs now", $"'pryvd component trigger {name}' also waits until it has finished");
             return;
@@ -70,23 +70,23 @@ internal static class ComponentRestart
         var isRolling = running > 0 && !isAtOnce && component.Instances.Count(instance => instance.Wanted) > 1;
         if (running == 0)
         {
-            var (said, next) = component.Stopped
+            var (outcome, next) = component.Stopped
                 ? ("is stopped, so nothing restarts", $"'pryvd component start {name}' starts it")
                 : ("has no instance that runs now, so nothing restarts", $"'pryvd component show {name}' says why");
-            await ComponentChange.Run(call, name, Change, said, next);
+            await ComponentChange.Run(call, name, Change, outcome, next);
             return;
         }
 
-        await ComponentChange.Announce(call, yes, What(name, running, isRolling));
-        await (isRolling ? InTurn(call, name) : ComponentChange.Run(call, name, Change, Said));
-        await (isRolling || isDetached ? Task.CompletedTask : Await(call, name, running == 1 ? component.Instances.First(ComponentText.Runs).Id : null));
+        await ComponentChange.Announce(call, yes, Announcement(name, running, isRolling));
+        await (isRolling ? RestartRolling(call, name) : ComponentChange.Run(call, name, Change, Outcome));
+        await (isRolling || isDetached ? Task.CompletedTask : WaitHealthy(call, name, running == 1 ? component.Instances.First(ComponentFormatter.Runs).Id : null));
     }
 
-    private static async Task InTurn(Call call, string name)
+    private static async Task RestartRolling(Call call, string name)
     {
-        var reply = await ComponentChange.Ask(call, name, "restart_in_turn");
+        var reply = await ComponentChange.Send(call, name, "restart_in_turn");
         var found = await new RestartWait(call, name).Run();
-        foreach (var instance in found.Instances.Where(instance => !ComponentText.Runs(instance)))
+        foreach (var instance in found.Instances.Where(instance => !ComponentFormatter.Runs(instance)))
         {
             var reason = instance switch
             {
@@ -97,10 +97,10 @@ internal static class ComponentRestart
             Report.Note(call.Terminal, $"{instance.Id} is left out: {reason}.");
         }
 
-        call.Output.Print(Shapes.Write(reply), $"{found.Instances.Count(ComponentText.Runs)} of {found.Instances.Count} instances of {name} restarted and healthy.");
+        call.Output.Print(JsonViews.Write(reply), $"{found.Instances.Count(ComponentFormatter.Runs)} of {found.Instances.Count} instances of {name} restarted and healthy.");
     }
 
-    private static string What(string component, int running, bool isRolling)
+    private static string Announcement(string component, int running, bool isRolling)
     {
         if (running == 1)
         {

@@ -5,10 +5,10 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentResume
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
         return new Verb("resume", "Resume the paused update of a component", "pryvd component resume core") { name }
-        .Does(kit, call => ComponentChange.Run(call, call.Value(name), "resume", "resumes its update"));
+        .WithAction(globals, call => ComponentChange.Run(call, call.Value(name), "resume", "resumes its update"));
     }
 }

@@ -10,7 +10,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentRollback
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
         var to = Versions.Option("--to", "The version to restore [default: the last different version that ran]");
@@ -19,30 +19,30 @@ internal static class ComponentRollback
         var data = new Option<bool>("--data") { Description = "Also restore the data from just before the update, which 'update: { rollback: data }' keeps. Newer data is kept aside for a day" };
         return new Verb(
             "rollback", "Restore a previous version of a component as a new version; after a 'delete', the last version with its data", "pryvd component rollback core", "pryvd component rollback core --to 3 --yes", "pryvd component rollback core --data") { name, to, data, detach, yes }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var component = call.Value(name);
             var history = await Versions.Read(call, component, new ReadMode());
             var version = call.Value(to) ?? (history.RollbackTo > 0 ? history.RollbackTo : throw CliException.Failed(
-                $"There is no earlier version of {Visible.Of(component)} to go back to.", $"'pryvd component history {Visible.Of(component)}' shows what is kept"));
+                $"There is no earlier version of {Visible.Sanitize(component)} to go back to.", $"'pryvd component history {Visible.Sanitize(component)}' shows what is kept"));
             var former = new FormerVersion { Component = component, Version = version };
             former.WithData = call.Value(data) && await ClusterReturnsDataAsync(call, component, version);
 
             // Until 0.6: while a node is older than 0.5, this command starts the restores itself.
-            var kept = call.Value(data) && !former.WithData ? await KeptAsync(call, component, version, call.Value(yes)) : [];
+            var restorable = call.Value(data) && !former.WithData ? await ConfirmDataRollbackAsync(call, component, version, call.Value(yes)) : [];
 
             // Do not wait for health before the data is restored, because the previous version may fail with the newer data.
-            await new Applying(call, ComponentFiles.None, former).Run(call.Value(yes), call.Value(detach) || kept.Count > 0, ifVersion: null);
+            await new ApplyFlow(call, ComponentFiles.None, former).Run(call.Value(yes), call.Value(detach) || restorable.Count > 0, ifVersion: null);
             var code = ExitCode.Done;
-            foreach (var instance in kept)
+            foreach (var instance in restorable)
             {
-                var reply = await BackupRestore.SendAsync(call, new RestoreBackupRequest { Instance = instance, Copy = RestoreJob.Kept, Cause = "component rollback --data" });
-                code = Math.Max(code, await JobStart.FollowAsync(call, reply, call.Value(detach), $"restores the previous data of {Visible.Of(instance)}"));
+                var reply = await BackupRestore.SendAsync(call, new RestoreBackupRequest { Instance = instance, Copy = RestoreJob.PreUpdate, Cause = "component rollback --data" });
+                code = Math.Max(code, await JobStart.FollowAsync(call, reply, call.Value(detach), $"restores the previous data of {Visible.Sanitize(instance)}"));
             }
 
             if (history.Deleted is null && !call.Output.IsJson)
             {
-                Report.Note(call.Terminal, $"the component file is unchanged, so applying it again undoes this rollback; 'pryvd component export {Visible.Of(component)}' prints the file of the running version.");
+                Report.Note(call.Terminal, $"the component file is unchanged, so applying it again undoes this rollback; 'pryvd component export {Visible.Sanitize(component)}' prints the file of the running version.");
             }
 
             return code;
@@ -57,18 +57,18 @@ internal static class ComponentRollback
     }
 
     /// <summary>Returns the instances that have a copy of their data from before the update, after the user confirms.</summary>
-    private static async Task<IReadOnlyList<string>> KeptAsync(Call call, string component, long version, bool yes)
+    private static async Task<IReadOnlyList<string>> ConfirmDataRollbackAsync(Call call, string component, long version, bool yes)
     {
         var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component, Mode = new ReadMode() }, options));
-        var kept = reply.Component.Instances.Where(instance => instance.Standby is { } standby && standby.KeptVersion > version).ToList();
-        if (kept.Count == 0)
+        var restorable = reply.Component.Instances.Where(instance => instance.Standby is { } standby && standby.KeptVersion > version).ToList();
+        if (restorable.Count == 0)
         {
-            throw CliException.Failed($"No data of {Visible.Of(component)} is kept from after version {version} and before the next one.", "with 'update: { rollback: data }' in its file, each update keeps a copy of the data; 'pryvd backup restore' restores a backup");
+            throw CliException.Failed($"No data of {Visible.Sanitize(component)} is kept from after version {version} and before the next one.", "with 'update: { rollback: data }' in its file, each update keeps a copy of the data; 'pryvd backup restore' restores a backup");
         }
 
         var now = call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-        var ages = kept.Select(instance => $"{instance.Id} gets its data of {call.Output.Time(instance.Standby.KeptMomentMs)} back, {Age.Of(Math.Max(0, now - instance.Standby.KeptMomentMs))} old.");
+        var ages = restorable.Select(instance => $"{instance.Id} gets its data of {call.Output.Time(instance.Standby.KeptMomentMs)} back, {Age.Format(Math.Max(0, now - instance.Standby.KeptMomentMs))} old.");
         await Question.Confirm(call, yes, $"{string.Join("\n", ages)}\nWhat was written since is put aside for a day.");
-        return [.. kept.Select(instance => instance.Id)];
+        return [.. restorable.Select(instance => instance.Id)];
     }
 }

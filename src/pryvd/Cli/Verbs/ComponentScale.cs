@@ -11,7 +11,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentScale
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var target = new Argument<string>("COMPONENT=COUNT") { Description = "The component and its number of instances; or a part and its number of processes (wiki/worker=3)" };
         target.Validators.Add(result =>
@@ -25,25 +25,25 @@ internal static class ComponentScale
         var yes = Flags.Yes();
         return new Verb(
             "scale", "Set how many instances a component has; the next apply sets what its file says", "pryvd component scale core=3", "pryvd component scale wiki/worker=3") { target, detach, yes }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             _ = TryRead(call.Value(target), out var scaled, out var count);
 
             // If an instance is named, the daemon returns an error with advice.
             var isPart = scaled.Contains('/', StringComparison.Ordinal) && !InstanceId.TryParse(scaled, out _);
             var name = isPart ? scaled.Split('/')[0] : scaled;
-            if (!isPart && SpecOf(await ComponentChange.Look(call, name)) is { } spec && WhatNewOnesHave(spec, count) is { } what)
+            if (!isPart && SpecOf(await ComponentChange.Get(call, name)) is { } spec && EmptyDataWarning(spec, count) is { } what)
             {
                 await ComponentChange.Announce(call, call.Value(yes), what);
             }
 
             var reply = await call.Write((id, options) => call.Daemon.Components.ScaleComponentAsync(
                 new ScaleComponentRequest { RequestId = id, Name = scaled, Count = count }, options));
-            var found = call.Value(detach) ? [] : await new HealthyWait(call) { Lasting = isPart ? Applying.ToldWithin : TimeSpan.Zero }.Run(new Dictionary<string, long> { [name] = reply.Versions[0] });
+            var found = call.Value(detach) ? [] : await new HealthyWait(call) { MinHealthyTime = isPart ? ApplyFlow.ReportDelay : TimeSpan.Zero }.Run(new Dictionary<string, long> { [name] = reply.Versions[0] });
             var isRunning = found.Any(component => !component.Stopped);
             var health = isRunning ? "all are healthy" : "none runs, since it is stopped";
             var how = call.Value(detach) ? $"'pryvd component show {name}' shows the progress" : health;
-            call.Output.Print(Applying.Shape(reply, isRunning), $"{scaled} has {count} {(isPart ? "program" : "instance")}{(count == 1 ? "" : "s")} now; {how}.");
+            call.Output.Print(ApplyFlow.ToJson(reply, isRunning), $"{scaled} has {count} {(isPart ? "program" : "instance")}{(count == 1 ? "" : "s")} now; {how}.");
         });
     }
 
@@ -64,7 +64,7 @@ internal static class ComponentScale
     /// Warns that new instances start empty, so that a user does not mistake a second database for a copy of the first.
     /// </summary>
     /// <returns>Null if no new instance keeps data, or if the count will be rejected.</returns>
-    private static string? WhatNewOnesHave(ComponentSpec spec, int count)
+    private static string? EmptyDataWarning(ComponentSpec spec, int count)
     {
         if (!spec.KeepsData || count <= spec.Count || count > ComponentSpec.MaxCount || spec.Count == 0)
         {

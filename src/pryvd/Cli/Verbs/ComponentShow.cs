@@ -10,14 +10,14 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentShow
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var target = ComponentArguments.Target();
         var stale = Flags.Stale();
         return new Verb(
             "show", "Show a component's instances and parts, and the last output of an instance that exited; with -o json also its full spec",
             "pryvd component show core", "pryvd component show core/0") { target, stale }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var name = call.Value(target);
             var request = new GetComponentRequest { Name = name.Split('/')[0], Mode = call.Mode(stale), Parts = true };
@@ -28,19 +28,19 @@ internal static class ComponentShow
                 KeepOnly(component, name);
             }
 
-            var figures = await PresentFigures.Read(call);
+            var metrics = await CurrentMetrics.Read(call);
             var table = new TextTable("INSTANCE", "NODE", "DATACENTER", "STATE", "SINCE", "RESTARTS", "VERSION", "CORES", "MEMORY", "PORTS", "DETAIL", "LAST END", "WHY HERE");
             foreach (var instance in component.Instances)
             {
-                var since = ComponentText.SinceMs(instance) == 0 ? "" : call.Output.Time(instance.SinceMs);
-                table.Row([instance.Id, instance.Node, instance.Datacenter, ComponentText.StateOf(instance), since, instance.Restarts is { } ends ? $"{ends.Count}" : "", $"{instance.SpecVersion}", .. figures.OfInstances([instance]), ComponentText.Ports(instance), instance.Detail,
+                var since = ComponentFormatter.SinceMs(instance) == 0 ? "" : call.Output.Time(instance.SinceMs);
+                table.Row([instance.Id, instance.Node, instance.Datacenter, ComponentFormatter.StateOf(instance), since, instance.Restarts is { } ends ? $"{ends.Count}" : "", $"{instance.SpecVersion}", .. metrics.ForInstances([instance]), ComponentFormatter.Ports(instance), instance.Detail,
                     instance.Restarts is { } last ? $"{call.Output.Time(last.LastMs)}: {last.Last}" : "",
                     instance.Node == "" ? $"it has no node; 'pryvd component explain {instance.Id}' says what it waits for" : instance.Reason]);
             }
 
-            var json = new JsonObject { ["component"] = ComponentShapes.Component(component), ["info"] = Shapes.Info(reply.Info), ["figures"] = figures.Json(component.Instances) };
-            call.Output.Print(json, table, $"component {component.Name} is {ComponentText.State(component)} and has no instances.");
-            if (!call.Output.IsJson && ComponentText.UpdateNote(component) is { } note)
+            var json = new JsonObject { ["component"] = ComponentJson.Component(component), ["info"] = JsonViews.Info(reply.Info), ["figures"] = metrics.Json(component.Instances) };
+            call.Output.Print(json, table, $"component {component.Name} is {ComponentFormatter.State(component)} and has no instances.");
+            if (!call.Output.IsJson && ComponentFormatter.UpdateNote(component) is { } note)
             {
                 Report.Note(call.Terminal, note);
             }
@@ -48,7 +48,7 @@ internal static class ComponentShow
             await PartLines.Print(call, component);
             PrintRuns(call, component);
             PrintStandbys(call, component);
-            await LastOutput.Print(call, component.Instances.FirstOrDefault(ComponentText.HasEnded));
+            await LastOutput.Print(call, component.Instances.FirstOrDefault(ComponentFormatter.HasExited));
             call.Output.Age(reply.Info);
         });
     }
@@ -56,17 +56,17 @@ internal static class ComponentShow
     /// <summary>Prints the standbys to which instances can fail over.</summary>
     private static void PrintStandbys(Call call, Component component)
     {
-        var kept = component.Instances.Where(instance => instance.Standby is not null).ToList();
-        if (call.Output.IsJson || kept.Count == 0)
+        var withStandby = component.Instances.Where(instance => instance.Standby is not null).ToList();
+        if (call.Output.IsJson || withStandby.Count == 0)
         {
             return;
         }
 
         var table = new TextTable("STANDBY OF", "ON", "AGE", "STOOD STILL FOR", "PROBLEM");
-        foreach (var instance in kept)
+        foreach (var instance in withStandby)
         {
             var (standby, now) = (instance.Standby, call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds());
-            table.Row(instance.Id, standby.Node, standby.MomentMs == 0 ? "" : Age.Of(Math.Max(0, now - standby.MomentMs)), standby.HeldMs == 0 ? "" : $"{standby.HeldMs} ms", standby.Problem);
+            table.Row(instance.Id, standby.Node, standby.MomentMs == 0 ? "" : Age.Format(Math.Max(0, now - standby.MomentMs)), standby.HeldMs == 0 ? "" : $"{standby.HeldMs} ms", standby.Problem);
         }
 
         call.Terminal.Out.WriteLine();
@@ -88,7 +88,7 @@ internal static class ComponentShow
             table.Row(instance.Id, instance.NextRunMs == 0 ? "" : call.Output.Time(instance.NextRunMs), "", instance.NextRunMs == 0 ? "no further run" : "next");
             foreach (var run in instance.Runs)
             {
-                table.Row(instance.Id, call.Output.Time(run.StartMs), DurationText.Of(TimeSpan.FromMilliseconds(run.EndMs - run.StartMs)), run.Failure == "" ? "done" : $"failed: {run.Failure}");
+                table.Row(instance.Id, call.Output.Time(run.StartMs), DurationText.Format(TimeSpan.FromMilliseconds(run.EndMs - run.StartMs)), run.Failure == "" ? "done" : $"failed: {run.Failure}");
             }
         }
 
@@ -118,7 +118,7 @@ internal static class ComponentShow
     private static void KeepOnly(Component component, string id)
     {
         var instance = component.Instances.FirstOrDefault(item => item.Id == id)
-            ?? throw new CliException(ExitCode.NotFound, $"There is no instance {Visible.Of(id)}; 'pryvd component show {component.Name}' shows those that exist.");
+            ?? throw new CliException(ExitCode.NotFound, $"There is no instance {Visible.Sanitize(id)}; 'pryvd component show {component.Name}' shows those that exist.");
         component.Instances.Clear();
         component.Instances.Add(instance);
     }

@@ -7,20 +7,20 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentStop
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
         var detach = new Option<bool>("--detach") { Description = "Do not wait until all instances have exited [default: wait 5m, or --timeout]" };
         var yes = Flags.Yes();
         return new Verb("stop", "Stop all instances of a component; their homes stay", "pryvd component stop core", "pryvd component stop core --yes") { name, detach, yes }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             // If a single instance is named, the daemon returns an error with advice.
             var component = call.Value(name);
-            var running = component.Contains('/', StringComparison.Ordinal) ? 0 : (await ComponentChange.Look(call, component)).Instances.Count(instance => instance.Wanted);
+            var running = component.Contains('/', StringComparison.Ordinal) ? 0 : (await ComponentChange.Get(call, component)).Instances.Count(instance => instance.Wanted);
             if (running > 0)
             {
-                await ComponentChange.Announce(call, call.Value(yes), What(component, running));
+                await ComponentChange.Announce(call, call.Value(yes), Announcement(component, running));
             }
 
             if (call.Value(detach) || component.Contains('/', StringComparison.Ordinal))
@@ -29,12 +29,12 @@ internal static class ComponentStop
                 return;
             }
 
-            var reply = await ComponentChange.Ask(call, component, "stop");
+            var reply = await ComponentChange.Send(call, component, "stop");
             await new EndWait(call, component).Stopped();
-            call.Output.Print(Shapes.Write(reply), $"{component} is stopped; 'pryvd component start {component}' starts it.");
+            call.Output.Print(JsonViews.Write(reply), $"{component} is stopped; 'pryvd component start {component}' starts it.");
         });
     }
 
-    private static string What(string component, int running) =>
+    private static string Announcement(string component, int running) =>
         $"{(running == 1 ? $"The only instance of {component} stops" : $"All {running} instances of {component} stop")}. The component is unavailable until 'pryvd component start {component}'.";
 }

@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentSwitchover
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var instance = ComponentArguments.Instance();
         var to = new Option<string>("--to") { Description = "Node whose copy becomes the primary [default: the most up-to-date one]", HelpName = "NODE" };
@@ -18,11 +18,11 @@ internal static class ComponentSwitchover
         return new Verb(
             "switchover", "Promote another copy of an instance to primary without losing data. The old primary becomes a replica; on failure the roles stay unchanged",
             "pryvd component switchover core/0", "pryvd component switchover core/0 --to n2", "pryvd component switchover core/0 --accept-loss") { instance, to, accept, cause, detach }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new SwitchOverRequest { Instance = call.Value(instance), To = call.Value(to) ?? "", AcceptLoss = call.Value(accept), Cause = call.Value(cause) ?? "" };
             var reply = await call.Write(request, options => call.Daemon.Jobs.SwitchOverAsync(request, options));
-            return await JobStart.FollowAsync(call, reply, call.Value(detach), $"switches {Visible.Of(request.Instance)} to another primary");
+            return await JobStart.FollowAsync(call, reply, call.Value(detach), $"switches {Visible.Sanitize(request.Instance)} to another primary");
         });
     }
 }

@@ -10,21 +10,21 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentTrigger
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var target = ComponentArguments.Target();
         var detach = new Option<bool>("--detach") { Description = "Do not wait for the run to finish [default: wait, at most for --timeout]" };
         return new Verb(
             "trigger", "Run a scheduled component now, wait for it to finish, and show its output",
             "pryvd component trigger nightly", "pryvd component trigger nightly --detach") { target, detach }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var name = call.Value(target);
-            var before = Chosen(await ComponentChange.Look(call, name.Split('/')[0]), name);
-            var reply = await ComponentChange.Ask(call, name, "restart");
+            var before = SelectInstances(await ComponentChange.Get(call, name.Split('/')[0]), name);
+            var reply = await ComponentChange.Send(call, name, "restart");
             if (call.Value(detach))
             {
-                call.Output.Print(Shapes.Write(reply), $"{name} was triggered; 'pryvd component show {name}' shows the result.");
+                call.Output.Print(JsonViews.Write(reply), $"{name} was triggered; 'pryvd component show {name}' shows the result.");
                 return;
             }
 
@@ -32,7 +32,7 @@ internal static class ComponentTrigger
         });
     }
 
-    private static List<Instance> Chosen(Component component, string name)
+    private static List<Instance> SelectInstances(Component component, string name)
     {
         var chosen = component.Instances.Where(instance => name == component.Name || instance.Id == name).ToList();
         if (component.Stopped)
@@ -42,7 +42,7 @@ internal static class ComponentTrigger
 
         if (chosen.Count == 0)
         {
-            throw new CliException(ExitCode.NotFound, $"Instance {Visible.Of(name)} does not exist; 'pryvd component show {component.Name}' lists the instances.");
+            throw new CliException(ExitCode.NotFound, $"Instance {Visible.Sanitize(name)} does not exist; 'pryvd component show {component.Name}' lists the instances.");
         }
 
         if (chosen.Exists(HasNoSchedule))
@@ -50,7 +50,7 @@ internal static class ComponentTrigger
             throw CliException.Failed($"{component.Name} has no schedule.", $"'pryvd component restart {name}' restarts a service or reruns a one-time task");
         }
 
-        if (chosen.Find(instance => instance.State != ComponentText.Scheduled) is { } busy)
+        if (chosen.Find(instance => instance.State != ComponentFormatter.Scheduled) is { } busy)
         {
             throw CliException.Failed($"{busy.Id} is not waiting for its next run: it is {busy.State.Replace('_', ' ')}.", $"'pryvd logs {busy.Id} -f' follows its output; 'pryvd component restart {name}' restarts it");
         }
@@ -62,28 +62,28 @@ internal static class ComponentTrigger
 
     private static async Task Follow(Call call, string name, List<Instance> before)
     {
-        var patience = call.Timeout ?? TimeSpan.FromDays(7);
-        var (deadline, stuck) = (Deadline.In(patience), new StuckInstances(call.Terminal.Clock));
-        var open = before.ToDictionary(instance => instance.Id, instance => instance.Runs.FirstOrDefault()?.StartMs ?? 0);
-        var ended = new List<(Instance Instance, PastRun Run)>();
+        var timeout = call.Timeout ?? TimeSpan.FromDays(7);
+        var (deadline, stuck) = (Deadline.In(timeout), new StuckInstances(call.Terminal.Clock));
+        var pending = before.ToDictionary(instance => instance.Id, instance => instance.Runs.FirstOrDefault()?.StartMs ?? 0);
+        var finished = new List<(Instance Instance, PastRun Run)>();
         await new ComponentFollow(call, name.Split('/')[0]).Until(now =>
         {
-            var there = now.Values.SelectMany(component => component.Instances).ToList();
+            var instances = now.Values.SelectMany(component => component.Instances).ToList();
 
             // Test for a different start time, not a later one, because the cluster clock may have been set back. The component
             // may also have been stopped.
-            foreach (var instance in there.Where(instance => open.TryGetValue(instance.Id, out var last) && (instance.Runs.FirstOrDefault()?.StartMs ?? last) != last))
+            foreach (var instance in instances.Where(instance => pending.TryGetValue(instance.Id, out var last) && (instance.Runs.FirstOrDefault()?.StartMs ?? last) != last))
             {
-                open.Remove(instance.Id);
-                ended.Add((instance, instance.Runs[0]));
+                pending.Remove(instance.Id);
+                finished.Add((instance, instance.Runs[0]));
                 Report.Note(call.Terminal, $"{instance.Id} {(instance.Runs[0].Failure == "" ? "is done" : $"failed: {instance.Runs[0].Failure}")}");
             }
 
             // An instance that cannot be started is retried until an operator fixes it. One that has exited is retried only a few
             // times.
-            var left = there.FindAll(instance => open.ContainsKey(instance.Id));
-            stuck.Look(left.FindAll(instance => !ComponentText.HasEnded(instance)));
-            if (open.Count == 0)
+            var remaining = instances.FindAll(instance => pending.ContainsKey(instance.Id));
+            stuck.Update(remaining.FindAll(instance => !ComponentFormatter.HasExited(instance)));
+            if (pending.Count == 0)
             {
                 return Task.FromResult(true);
             }
@@ -93,40 +93,40 @@ internal static class ComponentTrigger
                 throw new CliException(ExitCode.NotFound, $"{name} was deleted before the run finished.");
             }
 
-            if (open.Keys.FirstOrDefault(id => left.Find(instance => instance.Id == id) is not { } instance || HasNoSchedule(instance)) is { } lost)
+            if (pending.Keys.FirstOrDefault(id => remaining.Find(instance => instance.Id == id) is not { } instance || HasNoSchedule(instance)) is { } lost)
             {
                 throw new CliException(ExitCode.Conflict, $"{name} was changed in the meantime, and {lost} no longer has a schedule.", $"'pryvd component show {name.Split('/')[0]}' shows what runs now");
             }
 
-            if (now.Values.Any(component => component.Stopped) && !left.Exists(instance => instance.Wanted))
+            if (now.Values.Any(component => component.Stopped) && !remaining.Exists(instance => instance.Wanted))
             {
                 throw new CliException(ExitCode.Conflict, $"{name} was stopped in the meantime.", $"'pryvd component start {name.Split('/')[0]}' starts it");
             }
 
-            if (left.TrueForAll(stuck.Has))
+            if (remaining.TrueForAll(stuck.Has))
             {
-                throw CliException.Failed($"{string.Join("; ", left.Select(instance => $"{instance.Id} cannot run on {instance.Node}: {instance.Detail.TrimEnd('.')}"))}.", $"'pryvd component explain {left[0].Id}' shows why; retries continue");
+                throw CliException.Failed($"{string.Join("; ", remaining.Select(instance => $"{instance.Id} cannot run on {instance.Node}: {instance.Detail.TrimEnd('.')}"))}.", $"'pryvd component explain {remaining[0].Id}' shows why; retries continue");
             }
 
-            if (deadline.IsOver)
+            if (deadline.IsExpired)
             {
-                throw CliException.Failed($"{string.Join(", ", open.Keys)} is still running after {DurationText.Of(patience)}.", "the run continues; use --timeout to wait longer");
+                throw CliException.Failed($"{string.Join(", ", pending.Keys)} is still running after {DurationText.Format(timeout)}.", "the run continues; use --timeout to wait longer");
             }
 
             return Task.FromResult(false);
         });
 
-        foreach (var (instance, _) in ended)
+        foreach (var (instance, _) in finished)
         {
             await LastOutput.Show(call, instance);
         }
 
-        var failed = ended.Where(item => item.Run.Failure != "").Select(item => item.Instance.Id).ToList();
+        var failed = finished.Where(item => item.Run.Failure != "").Select(item => item.Instance.Id).ToList();
         if (failed.Count > 0)
         {
             throw CliException.Failed($"{string.Join(", ", failed)} failed.", $"'pryvd logs {failed[0]}' shows its full output");
         }
 
-        call.Output.Print(new JsonObject { ["instances"] = JsonText.Array(ended, item => ComponentShapes.Instance(item.Instance)) }, $"{name} is done.");
+        call.Output.Print(new JsonObject { ["instances"] = JsonText.Array(finished, item => ComponentJson.Instance(item.Instance)) }, $"{name} is done.");
     }
 }

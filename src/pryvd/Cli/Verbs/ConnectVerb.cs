@@ -9,10 +9,10 @@ namespace Pryvd.Cli.Verbs;
 /// <summary>The remote end of <see cref="SshPipe"/>.</summary>
 internal static class ConnectVerb
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var verb = new Verb(SshPipe.Verb, "Connect standard input and output to the daemon's socket; remote clients run this over ssh", $"pryvd {SshPipe.Verb}") { Hidden = true };
-        return verb.Does(kit, async call =>
+        return verb.WithAction(globals, async call =>
         {
             var output = JoinedPipe.Output(call.Terminal.Pipe ?? throw CliException.Usage("This command is for programs and cannot write to a terminal."));
             await using var daemon = await OpenAsync(call);

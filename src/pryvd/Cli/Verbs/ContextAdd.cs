@@ -9,33 +9,33 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ContextAdd
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = new Argument<string>("NAME") { Description = "Local name for the cluster" };
-        var address = new Argument<string>("ADDRESS") { Description = $"One of its nodes: {ContextAddress.Forms}" };
+        var address = new Argument<string>("ADDRESS") { Description = $"One of its nodes: {ContextAddress.Syntax}" };
         return new Verb("add", "Save the address of a cluster under a name", "pryvd context add prod ssh://root@n1.example", "pryvd context add test /tmp/pryvd-dev/n1/pryvd.sock") { name, address }
-        .Does(kit, call =>
+        .WithAction(globals, call =>
         {
-            var (called, at) = (call.Value(name), call.Value(address));
-            if (!Names.IsName(called) || called == ContextFile.Default)
+            var (contextName, target) = (call.Value(name), call.Value(address));
+            if (!Names.IsName(contextName) || contextName == ContextFile.Default)
             {
-                throw CliException.Usage($"'{Visible.Of(called)}' cannot be the name of a context; use letters, digits and '._-', and not '{ContextFile.Default}', which is the daemon of this machine.");
+                throw CliException.Usage($"'{Visible.Sanitize(contextName)}' cannot be the name of a context; use letters, digits and '._-', and not '{ContextFile.Default}', which is the daemon of this machine.");
             }
 
-            if (ContextAddress.Parse(at) is null)
+            if (ContextAddress.Parse(target) is null)
             {
-                throw CliException.Usage($"'{Visible.Of(at)}' is not a valid address; use {ContextAddress.Forms}.");
+                throw CliException.Usage($"'{Visible.Sanitize(target)}' is not a valid address; use {ContextAddress.Syntax}.");
             }
 
             var file = ContextFile.Read(call.Terminal);
-            if (file.Addresses.TryGetValue(called, out var former) && former != at)
+            if (file.Addresses.TryGetValue(contextName, out var existing) && existing != target)
             {
-                throw new CliException(ExitCode.Conflict, $"The context '{called}' already exists, with the address {former}.", $"'pryvd context remove {called}' removes it");
+                throw new CliException(ExitCode.Conflict, $"The context '{contextName}' already exists, with the address {existing}.", $"'pryvd context remove {contextName}' removes it");
             }
 
-            file.Addresses[called] = at;
+            file.Addresses[contextName] = target;
             file.Write();
-            call.Output.Print(new JsonObject { ["name"] = called, ["address"] = at }, $"'pryvd context use {called}' sends commands to {at} from now on; '--context {called}' does so for a single command.");
+            call.Output.Print(new JsonObject { ["name"] = contextName, ["address"] = target }, $"'pryvd context use {contextName}' sends commands to {target} from now on; '--context {contextName}' does so for a single command.");
             return Task.CompletedTask;
         });
     }

@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ContextList
 {
-    public static Verb Create(Kit kit) => new Verb("list", "List the saved clusters and show which one is in use", "pryvd context list").Does(kit, call =>
+    public static Verb Create(GlobalOptions globals) => new Verb("list", "List the saved clusters and show which one is in use", "pryvd context list").WithAction(globals, call =>
     {
         var file = ContextFile.Read(call.Terminal);
         var used = call.ContextName ?? file.Current;

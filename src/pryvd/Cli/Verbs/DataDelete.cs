@@ -10,13 +10,13 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class DataDelete
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions kit)
     {
         var copy = new Argument<string>("COPY") { Description = "The id that 'pryvd data list' shows" };
         var acceptLoss = new Option<bool>("--accept-loss") { Description = "With --yes: also delete the last good copy of an instance" };
         var yes = Flags.Yes();
         var verb = new Verb("delete", "Delete one copy of data for good", "pryvd data delete 3f9c02ab") { copy, acceptLoss, yes };
-        return verb.Does(kit, async call =>
+        return verb.WithAction(kit, async call =>
         {
             var id = call.Value(copy);
             var consent = new Consent(call.Value(yes), call.Value(acceptLoss) || !call.Value(yes));
@@ -25,7 +25,7 @@ internal static class DataDelete
             var deleted = reply.Copies.FirstOrDefault(item => item.Id == id) is { } onNode
                 ? await DeleteOnNodeAsync(call, listing.Describe(onNode), onNode, consent)
                 : await DeleteBackupAsync(call, listing, reply, id, consent);
-            call.Output.Print(new JsonObject { ["deleted"] = id }, Visible.Of($"Deleted {deleted}."));
+            call.Output.Print(new JsonObject { ["deleted"] = id }, Visible.Sanitize($"Deleted {deleted}."));
         });
     }
 

@@ -18,7 +18,7 @@ internal static class DataList
     private static readonly string Live = CopyCodes.Format(DeleteVerdict.Live);
     private static readonly string NoReason = CopyCodes.Format(CopyReason.None);
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions kit)
     {
         var target = new Argument<string?>("TARGET")
         {
@@ -30,7 +30,7 @@ internal static class DataList
         {
             target,
         };
-        return verb.Does(kit, call => RunAsync(call, call.Optional(target) ?? ""));
+        return verb.WithAction(kit, call => RunAsync(call, call.Optional(target) ?? ""));
     }
 
     private static async Task RunAsync(Call call, string target)
@@ -52,7 +52,7 @@ internal static class DataList
                 copy.Role,
                 copy.Node.Length > 0 ? copy.Node : "-",
                 copy.TimeMs > 0 ? call.Output.Time(copy.TimeMs) : "-",
-                copy.HasBytes ? Quantities.Show(copy.Bytes) : "-",
+                copy.HasBytes ? Quantities.FormatApproximateSize(copy.Bytes) : "-",
                 copy.HasExpiresMs ? call.Output.Time(copy.ExpiresMs) : "-",
                 FolderOf(copy) ?? "-",
                 string.Join(", ", Notes(copy)));
@@ -96,7 +96,7 @@ internal static class DataList
         }
     }
 
-    private static CopyInfo ToCopy(SavedCopy backup, IReadOnlyDictionary<string, DateTimeOffset> expiry)
+    private static CopyInfo ToCopy(StoredBackup backup, IReadOnlyDictionary<string, DateTimeOffset> expiry)
     {
         var copy = new CopyInfo
         {

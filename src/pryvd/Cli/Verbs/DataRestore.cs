@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class DataRestore
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions kit)
     {
         var copy = new Argument<string>("COPY") { Description = "The id that 'pryvd data list' shows" };
         var machineOff = new Option<bool>("--machine-off")
@@ -21,7 +21,7 @@ internal static class DataRestore
         {
             copy, machineOff, cause, detach, yes,
         };
-        return verb.Does(kit, async call =>
+        return verb.WithAction(kit, async call =>
         {
             var id = call.Value(copy);
             var options = new Options(call.Value(yes), call.Value(machineOff), call.Value(cause) ?? "", call.Value(detach));
@@ -62,7 +62,7 @@ internal static class DataRestore
         {
             var adoption = new DecideDataRequest { Instance = copy.Instance, Adopt = $"homes/{copy.Folder}", Node = copy.Node };
             var adopted = await ComponentForgetData.Decide(call, adoption);
-            call.Output.Print(ComponentForgetData.Shape(copy.Instance, adopted), Visible.Of($"{copy.Instance} now has {description}."));
+            call.Output.Print(ComponentForgetData.ToJson(copy.Instance, adopted), Visible.Sanitize($"{copy.Instance} now has {description}."));
             return ExitCode.Done;
         }
 

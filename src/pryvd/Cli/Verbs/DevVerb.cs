@@ -10,22 +10,22 @@ namespace Pryvd.Cli.Verbs;
 [SupportedOSPlatform("linux")]
 internal static class DevVerb
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
-        var nodes = new Option<int>("--nodes") { Description = $"How many daemons, 1 to {DevCluster.MostNodes}", HelpName = "N", DefaultValueFactory = _ => 3 };
+        var nodes = new Option<int>("--nodes") { Description = $"How many daemons, 1 to {DevCluster.MaxNodes}", HelpName = "N", DefaultValueFactory = _ => 3 };
         nodes.Validators.Add(result =>
         {
-            if (result.Tokens.Count == 1 && !(int.TryParse(result.Tokens[0].Value, out var count) && count is >= 1 and <= DevCluster.MostNodes))
+            if (result.Tokens.Count == 1 && !(int.TryParse(result.Tokens[0].Value, out var count) && count is >= 1 and <= DevCluster.MaxNodes))
             {
-                result.AddError($"--nodes takes 1 to {DevCluster.MostNodes}.");
+                result.AddError($"--nodes takes 1 to {DevCluster.MaxNodes}.");
             }
         });
         var folder = new Option<string?>("--data-dir") { Description = "Data folder for all nodes [default: ~/.local/state/pryvd-dev; for root /var/lib/pryvd-dev]", HelpName = "PATH" };
-        var bare = new Option<bool>("--no-examples") { Description = "Do not apply the example components" };
+        var noExamples = new Option<bool>("--no-examples") { Description = "Do not apply the example components" };
         var reset = new Option<bool>("--reset") { Description = "Delete the data of the previous run first" };
         return new Verb(
             "dev", "Run a whole cluster on this machine until Ctrl-C; the next run reuses its data", "pryvd dev", "pryvd dev --nodes 5 --data-dir ./dev")
-        { nodes, folder, bare, reset }.Does(kit, async call =>
+        { nodes, folder, noExamples, reset }.WithAction(globals, async call =>
         {
             var path = Path.GetFullPath(call.Value(folder) ?? DefaultFolder(call.Terminal));
             if (!DevNode.Fits(path))
@@ -33,7 +33,7 @@ internal static class DevVerb
                 throw CliException.Failed($"The path of the data folder is too long for the sockets in it: {path}", "use a shorter path, such as --data-dir /tmp/pryvd-dev");
             }
 
-            using var own = Take(path);
+            using var folderLock = Lock(path);
             if (call.Value(reset))
             {
                 Reset(path);
@@ -41,39 +41,39 @@ internal static class DevVerb
 
             await call.Terminal.Out.WriteLineAsync($"The data is in {path}");
             await using var cluster = DevCluster.Start(path, call.Value(nodes));
-            if (Environment.IsPrivilegedProcess && DevFolder.Closed(path) is { } closed)
+            if (Environment.IsPrivilegedProcess && DevFolder.FindInaccessible(path) is { } closed)
             {
                 Report.Note(call.Terminal, $"components with a 'user' cannot start here, because other users cannot access {closed}; run 'chmod o+x {closed}', or choose another folder with --data-dir.");
             }
 
             try
             {
-                await cluster.FormAsync(line => call.Terminal.Out.WriteLine(line), call.Stop);
-                var examples = call.Value(bare) ? DevExamples.None : DevExamples.Find();
+                await cluster.BootstrapAsync(line => call.Terminal.Out.WriteLine(line), call.Stop);
+                var examples = call.Value(noExamples) ? DevExamples.None : DevExamples.Find();
                 await examples.ApplyAsync(cluster.Nodes[0], line => call.Terminal.Out.WriteLine(line), call.Stop);
                 await call.Terminal.Out.WriteLineAsync(Hints(cluster, examples));
-                var keeping = cluster.KeepAsync(call.Stop);
+                var supervision = cluster.SuperviseAsync(call.Stop);
                 await new DevScreen(cluster, call.Terminal.Out).RunAsync(call.Terminal.OutIsTerminal, call.Stop);
-                await keeping;
+                await supervision;
             }
             catch (OperationCanceledException) when (call.Stop.IsCancellationRequested)
             {
                 await call.Terminal.Out.WriteLineAsync("Stopped before the cluster was complete; run the command again to continue.");
             }
-            catch (DevException problem)
+            catch (DevException error)
             {
-                throw CliException.Failed("The cluster did not come up.", problem.Message);
+                throw CliException.Failed("The cluster did not come up.", error.Message);
             }
 
             await call.Terminal.Out.WriteLineAsync($"Stopping; the data stays in {path}.");
         });
     }
 
-    private static LockFile Take(string path)
+    private static LockFile Lock(string path)
     {
         try
         {
-            return DevFolder.Take(path);
+            return DevFolder.Acquire(path);
         }
         catch (DevException taken)
         {
@@ -99,7 +99,7 @@ internal static class DevVerb
         In another terminal:
 
           export PRYVD_SOCKET={cluster.Nodes[0].Socket}
-          alias pryvd='{DevNode.ProgramLine}'
+          alias pryvd='{DevNode.SelfCommandLine}'
           pryvd status
           pryvd var set greeting=hello && pryvd var get greeting
           pryvd event watch
@@ -115,12 +115,12 @@ internal static class DevVerb
     {
         try
         {
-            var home = terminal.Environment("HOME") is { Length: > 0 } given ? given : Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify);
+            var home = terminal.Environment("HOME") is { Length: > 0 } fromEnvironment ? fromEnvironment : Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify);
             return DevFolder.Default(terminal.Environment("XDG_STATE_HOME"), home, Environment.IsPrivilegedProcess);
         }
-        catch (DevException problem)
+        catch (DevException error)
         {
-            throw CliException.Failed(problem.Message);
+            throw CliException.Failed(error.Message);
         }
     }
 }

@@ -12,7 +12,7 @@ namespace Pryvd.Cli.Verbs;
 [SupportedOSPlatform("linux")]
 internal static class GuardVerb
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var folder = new Option<string>(GuardOptions.DataDirFlag) { Description = "Data folder of the daemon", HelpName = "PATH", DefaultValueFactory = _ => GuardOptions.DefaultDataDir };
         var detach = new Option<bool>(GuardOptions.DetachFlag) { Description = "Run in a new session, print 'ready' and close the standard streams" };
@@ -20,15 +20,15 @@ internal static class GuardVerb
         return new Verb(
             "guard", "Run the parent process of this node's instances, which outlives the daemon; the daemon starts one if none is running. --socket sets the guard's own socket",
             "pryvd guard --data-dir /var/lib/pryvd") { folder, detach, end }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             if (!call.Value(end))
             {
-                return call.Parts!.Guard(new GuardOptions(call.Value(folder)!, call.Value(kit.Socket), call.Value(detach)));
+                return call.EntryPoints!.Guard(new GuardOptions(call.Value(folder)!, call.Value(globals.Socket), call.Value(detach)));
             }
 
-            return await GuardEnding.RunAsync(call.Value(folder)!) is { } left
-                ? throw CliException.Failed("The guard could not be stopped.", left)
+            return await GuardShutdown.RunAsync(call.Value(folder)!) is { } error
+                ? throw CliException.Failed("The guard could not be stopped.", error)
                 : ExitCode.Done;
         });
     }

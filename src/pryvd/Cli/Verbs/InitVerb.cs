@@ -7,25 +7,25 @@ namespace Pryvd.Cli.Verbs;
 internal static class InitVerb
 {
     // Long enough to generate the certificate authority's keys and write them to disk.
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan InitTimeout = TimeSpan.FromSeconds(60);
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var cluster = new System.CommandLine.Option<string>("--cluster") { Description = "Name of the cluster [default: pryvd]", HelpName = "NAME" };
         var group = Flags.Group();
         var vars = Flags.Vars();
         return new Verb(
             "init", "Make this node the first of a new cluster", "pryvd init --cluster prod", "pryvd init --cluster prod --group eu --var rack=r1")
-        { cluster, group, vars }.Does(kit, async call =>
+        { cluster, group, vars }.WithAction(globals, async call =>
         {
             var request = new InitRequest { ClusterName = call.Value(cluster) ?? "", Group = call.Value(group) ?? "" };
             request.Vars.Add(new Dictionary<string, string>(await VarText.ReadMap(call.Value(vars), call.Terminal, call.Stop)));
-            var reply = await call.Once(options => call.Daemon.Cluster.InitAsync(request, options), _patience);
-            call.Output.Print(Shape(reply), Lines(reply));
+            var reply = await call.Once(options => call.Daemon.Cluster.InitAsync(request, options), InitTimeout);
+            call.Output.Print(ToJson(reply), Lines(reply));
         });
     }
 
-    private static JsonObject Shape(InitReply reply) => new()
+    private static JsonObject ToJson(InitReply reply) => new()
     {
         ["cluster_id"] = reply.ClusterId,
         ["node"] = reply.Node,

@@ -6,14 +6,14 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class JobApprove
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var id = JobArguments.Id();
-        return new Verb("approve", "Resume a job that is waiting for approval; a failed step is retried", "pryvd job approve 12") { id }.Does(kit, async call =>
+        return new Verb("approve", "Resume a job that is waiting for approval; a failed step is retried", "pryvd job approve 12") { id }.WithAction(globals, async call =>
         {
             var job = call.Value(id);
             var reply = await call.Write((request, options) => call.Daemon.Jobs.ApproveJobAsync(new ApproveJobRequest { RequestId = request, Id = job }, options));
-            call.Output.Print(Shapes.Write(reply), $"job {job} continues; 'pryvd job watch {job}' follows it.");
+            call.Output.Print(JsonViews.Write(reply), $"job {job} continues; 'pryvd job watch {job}' follows it.");
         });
     }
 }

@@ -6,23 +6,23 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class JobShow
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var (id, stale) = (JobArguments.Id(), Flags.Stale());
-        return new Verb("show", "Show one job: its steps, its progress, who started it and why", "pryvd job show 12") { id, stale }.Does(kit, async call =>
+        return new Verb("show", "Show one job: its steps, its progress, who started it and why", "pryvd job show 12") { id, stale }.WithAction(globals, async call =>
         {
             var request = new GetJobRequest { Id = call.Value(id), Mode = call.Mode(stale) };
             var reply = await call.Read(options => call.Daemon.Jobs.GetJobAsync(request, options));
             var job = reply.Job;
-            var json = JobText.Shape(job);
-            json["info"] = Shapes.Info(reply.Info);
+            var json = JobFormatter.ToJson(job);
+            json["info"] = JsonViews.Info(reply.Info);
             var table = new TextTable("JOB", $"{job.Id}")
                 .Row("kind", job.Kind)
                 .Row("of", string.Join(", ", job.Subjects))
-                .Row("state", JobText.Standing(job))
+                .Row("state", JobFormatter.Status(job))
                 .Row("steps", string.Join(", ", job.Steps))
                 .Row("works on", job.Node.Length == 0 ? "-" : job.Node)
-                .Row("started", $"{call.Output.Time(job.StartedMs)} by {Lines.Person(job.Actor)}")
+                .Row("started", $"{call.Output.Time(job.StartedMs)} by {Lines.ActorName(job.Actor)}")
                 .Row("why", job.Cause)
                 .Row("changed", call.Output.Time(job.ChangedMs));
             foreach (var (name, value) in job.Values.OrderBy(item => item.Key, StringComparer.Ordinal))

@@ -6,14 +6,14 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class JobWatch
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var id = JobArguments.Id();
         var node = new Option<string>("--node") { Description = "Print only the output of the job's command on this node, then exit", HelpName = "NODE" };
         return new Verb(
             "watch", "Follow a job and the output of its commands until it finishes (exit 0: done, 1: anything else) or halts. Ctrl-C stops the watch, not the job",
             "pryvd job watch 12", "pryvd job watch 12 --node n2") { id, node }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var follow = new JobFollow(call, call.Value(id));
             if (call.Value(node) is not { } only)

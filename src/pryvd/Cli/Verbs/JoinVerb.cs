@@ -10,7 +10,7 @@ internal static class JoinVerb
 {
     private const string TokenVariable = "PRYVD_TOKEN";
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var peers = new Argument<string[]>("PEER") { Description = "HOST[:PORT] of a member; several may be given", Arity = ArgumentArity.OneOrMore };
         var tokenFile = new Option<string>("--token-file")
@@ -23,7 +23,7 @@ internal static class JoinVerb
         return new Verb(
             "join", "Make this node a member of an existing cluster",
             "pryvd join 10.0.0.1 --token-file token", "pryvd join n1:7411 n2:7411 --token-file - --group eu --var rack=r2 < token")
-        { peers, tokenFile, group, vars }.Does(kit, async call =>
+        { peers, tokenFile, group, vars }.WithAction(globals, async call =>
         {
             var request = new JoinRequest { Group = call.Value(group) ?? "" };
             request.Peers.Add(call.Value(peers));

@@ -20,11 +20,11 @@ internal sealed class LogSearchFlags
 
     /// <exception cref="CliException">A search-only flag is used without --search, or --search is combined with
     /// --follow.</exception>
-    public bool IsWanted(Call call, bool isFollowed)
+    public bool IsRequested(Call call, bool isFollowed)
     {
         var isSearch = call.Value(Search);
-        (string Name, bool IsGiven)[] own = [(Category.Name, call.Value(Category) is not null), (Node.Name, call.Value(Node) is not null), (Grep.Name, call.Value(Grep) is not null)];
-        var other = own.FirstOrDefault(flag => flag.IsGiven).Name;
+        (string Name, bool IsGiven)[] searchOnlyFlags = [(Category.Name, call.Value(Category) is not null), (Node.Name, call.Value(Node) is not null), (Grep.Name, call.Value(Grep) is not null)];
+        var other = searchOnlyFlags.FirstOrDefault(flag => flag.IsGiven).Name;
         if (isSearch && isFollowed)
         {
             throw CliException.Usage("A search shows what was collected and cannot be followed.", "pryvd logs INSTANCE -f");
@@ -38,7 +38,7 @@ internal sealed class LogSearchFlags
         return isSearch;
     }
 
-    public FindLogsRequest Request(Call call, string subject, int most, TimeSpan? since)
+    public FindLogsRequest Request(Call call, string subject, int maxLines, TimeSpan? since)
     {
         var now = call.Terminal.Clock.GetUtcNow();
         return new FindLogsRequest
@@ -48,8 +48,8 @@ internal sealed class LogSearchFlags
             Category = call.Value(Category) ?? "",
             Text = call.Value(Grep) ?? "",
             SinceMs = since is { } first ? (now - first).ToUnixTimeMilliseconds() : 0,
-            UntilMs = Since.MomentMs(call, call.Value(Until)) ?? 0,
-            Most = most,
+            UntilMs = Since.TimeMs(call, call.Value(Until)) ?? 0,
+            Most = maxLines,
         };
     }
 }

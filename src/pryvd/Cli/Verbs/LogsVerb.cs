@@ -9,11 +9,11 @@ namespace Pryvd.Cli.Verbs;
 internal static class LogsVerb
 {
     private const int DefaultTail = 100;
-    private const string About = "An instance (core/0) or part (wiki/db), or a component (core) for all of its instances";
+    private const string TargetHelp = "An instance (core/0) or part (wiki/db), or a component (core) for all of its instances";
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
-        var target = new Argument<string?>("INSTANCE") { Description = About, Arity = ArgumentArity.ZeroOrOne };
+        var target = new Argument<string?>("INSTANCE") { Description = TargetHelp, Arity = ArgumentArity.ZeroOrOne };
         var part = new Option<string?>("--part") { Description = "Only this part, for a component that has parts", HelpName = "PART" };
         var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new output until Ctrl-C (exit 130)" };
         var tail = new Option<int?>("--tail", "-n") { Description = "Start with the last N lines of each instance; 0 for all retained lines [default: 100]", HelpName = "N" };
@@ -22,19 +22,19 @@ internal static class LogsVerb
         var search = new LogSearchFlags();
         return new Verb("logs", "Print the output of an instance or a component, from any node", "pryvd logs core/0", "pryvd logs core/0 -f -n 20", "pryvd logs core -f -t", "pryvd logs core --since 10m", "pryvd logs wiki/db --since '2026-12-21 14:00' --until 15:00",
             "pryvd logs --search core --grep timeout --since 2h", "pryvd logs --search --category audit --since 7d")
-        { target, part, follow, tail, since, times, search.Search, search.Until, search.Category, search.Node, search.Grep }.Does(kit, async call =>
+        { target, part, follow, tail, since, times, search.Search, search.Until, search.Category, search.Node, search.Grep }.WithAction(globals, async call =>
         {
-            var isSearch = search.IsWanted(call, call.Value(follow));
-            var named = call.Optional(target) ?? (isSearch ? "" : throw CliException.Usage($"'pryvd logs' needs INSTANCE: {About}."));
-            var most = call.Value(tail) ?? (call.Value(since) is null && (isSearch || call.Value(search.Until) is null) ? DefaultTail : 0);
+            var isSearch = search.IsRequested(call, call.Value(follow));
+            var named = call.Optional(target) ?? (isSearch ? "" : throw CliException.Usage($"'pryvd logs' needs INSTANCE: {TargetHelp}."));
+            var maxLines = call.Value(tail) ?? (call.Value(since) is null && (isSearch || call.Value(search.Until) is null) ? DefaultTail : 0);
             var age = await Since.AgeAsync(call, call.Value(since));
             if (isSearch)
             {
-                await new LogSearching(call).RunAsync(search.Request(call, named, most, age));
+                await new LogSearchPrinter(call).RunAsync(search.Request(call, named, maxLines, age));
                 return;
             }
 
-            var until = Since.MomentMs(call, call.Value(search.Until));
+            var until = Since.TimeMs(call, call.Value(search.Until));
             if (until is not null && call.Value(follow))
             {
                 throw CliException.Usage("--until and -f cannot be combined.", "leave one of them out");
@@ -42,10 +42,10 @@ internal static class LogsVerb
 
             // A name such as wiki/db selects that part in all instances.
             named = call.Value(part) is { Length: > 0 } name ? $"{named}/{name}" : named;
-            var ofAll = named.Split('/') is [var component, var one] && !InstanceId.TryParse(named, out _) ? (Component: component, Part: one) : (Component: named, Part: "");
-            var request = new ReadLogsRequest { Instance = ofAll.Component, Tail = most, Follow = call.Value(follow) };
-            var output = new InstanceOutput(call, request, call.Value(times), age) { Part = ofAll.Part, UntilMs = until ?? long.MaxValue };
-            await (request.Instance.Contains('/', StringComparison.Ordinal) ? output.OfInstance() : output.OfComponent());
+            var selection = named.Split('/') is [var component, var one] && !InstanceId.TryParse(named, out _) ? (Component: component, Part: one) : (Component: named, Part: "");
+            var request = new ReadLogsRequest { Instance = selection.Component, Tail = maxLines, Follow = call.Value(follow) };
+            var output = new InstanceOutput(call, request, call.Value(times), age) { Part = selection.Part, UntilMs = until ?? long.MaxValue };
+            await (request.Instance.Contains('/', StringComparison.Ordinal) ? output.PrintInstance() : output.PrintComponent());
         });
     }
 }

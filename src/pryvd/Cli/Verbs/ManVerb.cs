@@ -8,26 +8,26 @@ namespace Pryvd.Cli.Verbs;
 /// <summary>Prints the man pages for the packages. Hidden from help, because users read the pages with man.</summary>
 internal static class ManVerb
 {
-    private const string Program = "pryvd";
-    private const string Settings = "pryvd.yaml";
+    private const string ProgramPageName = "pryvd";
+    private const string SettingsPageName = "pryvd.yaml";
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
-        var page = new Argument<string>("PAGE") { Description = $"{Program} or {Settings}" };
+        var page = new Argument<string>("PAGE") { Description = $"{ProgramPageName} or {SettingsPageName}" };
         page.Validators.Add(result =>
         {
-            if (Flags.NotOneOf("PAGE", result.Tokens[0].Value, [Program, Settings]) is { } problem)
+            if (Flags.NotOneOf("PAGE", result.Tokens[0].Value, [ProgramPageName, SettingsPageName]) is { } error)
             {
-                result.AddError(problem);
+                result.AddError(error);
             }
         });
         var verb = new Verb("man", "Print a page of the manual for man(1)", "pryvd man pryvd | man -l -") { page };
         verb.Hidden = true;
-        return verb.Does(kit, call =>
+        return verb.WithAction(globals, call =>
         {
-            call.Terminal.Out.Write(call.Value(page) == Program
-                ? ProgramPage.Of(CommandTree.Create(call.Terminal, call.Parts))
-                : SettingsPage.Of(SettingKey.All));
+            call.Terminal.Out.Write(call.Value(page) == ProgramPageName
+                ? CommandManPage.Render(CommandTree.Create(call.Terminal, call.EntryPoints))
+                : SettingsPage.Render(SettingKey.All));
             return Task.CompletedTask;
         });
     }

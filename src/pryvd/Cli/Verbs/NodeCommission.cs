@@ -9,7 +9,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class NodeCommission
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = new Argument<string>("NODE") { Description = "Name that the node has or will join with" };
         var group = Flags.Group();
@@ -18,7 +18,7 @@ internal static class NodeCommission
         return new Verb(
             "commission", "Set a node's host-group, tags and vars, before or after it joins; they are stored permanently",
             "pryvd node commission n4 --group eu --tag disk=ssd --var rack=r2") { name, group, tags, vars }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             // Node names are always lowercase.
             var request = new CommissionNodeRequest { Name = call.Value(name).ToLowerInvariant(), Group = call.Value(group) ?? "" };
@@ -26,7 +26,7 @@ internal static class NodeCommission
             request.Vars.Add(new Dictionary<string, string>(await VarText.ReadMap(call.Value(vars), call.Terminal, call.Stop)));
             var next = call.Output.IsJson ? "" : await NextStep(call, request.Name);
             var reply = await call.Write(request, options => call.Daemon.Nodes.CommissionNodeAsync(request, options));
-            call.Output.Print(Shapes.Write(reply), $"{Visible.Of(request.Name)} is commissioned; its settings are saved.{Visible.Of(next)}");
+            call.Output.Print(JsonViews.Write(reply), $"{Visible.Sanitize(request.Name)} is commissioned; its settings are saved.{Visible.Sanitize(next)}");
         });
     }
 

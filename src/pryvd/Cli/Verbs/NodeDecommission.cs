@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class NodeDecommission
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = new Argument<string>("NODE") { Description = "Name or id of the node" };
         var cause = new Option<string>("--cause") { Description = "Reason, recorded in the history", HelpName = "TEXT" };
@@ -16,19 +16,19 @@ internal static class NodeDecommission
         var acceptLoss = NodeOperation.AcceptLoss();
         return new Verb(
             "decommission", "Remove a node permanently and revoke its certificate", "pryvd node decommission n3 --cause 'disk is dying'") { name, cause, yes, acceptLoss }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var node = call.Value(name);
-            var stranded = call.Value(yes) || call.Terminal.CanAsk ? await StrandedHomes.Find(call, node) : StrandedHomes.None;
+            var stranded = call.Value(yes) || call.Terminal.CanPrompt ? await StrandedHomes.Find(call, node) : StrandedHomes.None;
             await Question.Confirm(call, call.Value(yes), $"{node} is removed permanently: its certificate is revoked, and it can rejoin only with a new token.{stranded.Warning}");
             var reply = await call.Write((id, options) => call.Daemon.Nodes.DecommissionNodeAsync(
                 new DecommissionNodeRequest { RequestId = id, Node = node, Cause = call.Value(cause) ?? "", AcceptLoss = call.Value(acceptLoss) }, options));
             if (call.Value(yes) && stranded.LastCopies.Length > 0)
             {
-                Report.Note(call.Terminal, Visible.Of(stranded.LastCopies));
+                Report.Note(call.Terminal, Visible.Sanitize(stranded.LastCopies));
             }
 
-            call.Output.Print(Shapes.Write(reply), $"{Visible.Of(node)} is decommissioned.{Visible.Of(await stranded.WayBack())}");
+            call.Output.Print(JsonViews.Write(reply), $"{Visible.Sanitize(node)} is decommissioned.{Visible.Sanitize(await stranded.RecoveryAdvice())}");
         });
     }
 }

@@ -9,7 +9,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class NodeDrain
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var (name, cause) = (NodeOperation.Name(), NodeOperation.Cause());
         var detach = new Option<bool>("--detach") { Description = "Do not wait until all movable instances have left [default: wait 5m, or --timeout]" };
@@ -17,17 +17,17 @@ internal static class NodeDrain
         return new Verb(
             "drain", "Empty a node: it gets no new instances, and movable ones go to other nodes, one per component at a time",
             "pryvd node drain n2 --cause 'new disk'", "pryvd node drain n2 --timeout 20m") { name, cause, detach, acceptLoss }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var node = call.Value(name);
 
             // List the instances before the drain starts, because some may leave before the first poll.
             var before = call.Value(detach) ? [] : await InstancesOn.Node(call, node);
-            var reply = await NodeOperation.Ask(call, "drain", node, call.Value(cause), call.Value(acceptLoss));
+            var reply = await NodeOperation.Send(call, "drain", node, call.Value(cause), call.Value(acceptLoss));
             var stays = call.Value(detach) ? [] : await Wait(call, node, before, reply);
-            var json = Shapes.Write(reply);
+            var json = JsonViews.Write(reply);
             json["stays"] = new JsonArray([.. stays.Select(id => JsonValue.Create(id))]);
-            call.Output.Print(json, Said(Visible.Of(node), call.Value(detach), stays));
+            call.Output.Print(json, ResultText(Visible.Sanitize(node), call.Value(detach), stays));
         });
     }
 
@@ -50,11 +50,11 @@ internal static class NodeDrain
             throw;
         }
 
-        wait.Unwell.ToList().ForEach(line => Report.Note(call.Terminal, $"not healthy yet: {line}"));
+        wait.Unhealthy.ToList().ForEach(line => Report.Note(call.Terminal, $"not healthy yet: {line}"));
         return await leaving;
     }
 
-    private static string Said(string node, bool isDetached, IReadOnlyList<string> stays)
+    private static string ResultText(string node, bool isDetached, IReadOnlyList<string> stays)
     {
         var end = "'pryvd node restore' ends the drain.";
         if (isDetached)
@@ -67,6 +67,6 @@ internal static class NodeDrain
             return $"{node} is drained: nothing is left there; {end}";
         }
 
-        return $"{node} is drained; instances that are bound to their home or not running stay there: {string.Join(", ", stays.Select(Visible.Of))}; 'pryvd component move' moves an instance with its data, {end}";
+        return $"{node} is drained; instances that are bound to their home or not running stay there: {string.Join(", ", stays.Select(Visible.Sanitize))}; 'pryvd component move' moves an instance with its data, {end}";
     }
 }

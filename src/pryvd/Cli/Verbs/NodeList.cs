@@ -8,10 +8,10 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class NodeList
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var stale = Flags.Stale();
-        return new Verb("list", "List the nodes, and the machines that discovery sources have found", "pryvd node list", "pryvd node list --stale -o json") { stale }.Does(kit, async call =>
+        return new Verb("list", "List the nodes, and the machines that discovery sources have found", "pryvd node list", "pryvd node list --stale -o json") { stale }.WithAction(globals, async call =>
         {
             var request = new ListNodesRequest { Mode = call.Mode(stale) };
             var reply = await call.Read(options => call.Daemon.Nodes.ListNodesAsync(request, options));
@@ -29,9 +29,9 @@ internal static class NodeList
 
             var json = new JsonObject
             {
-                ["nodes"] = JsonText.Array(reply.Nodes, Shapes.Node),
-                ["info"] = Shapes.Info(reply.Info),
-                ["machines"] = JsonText.Array(reply.Machines, Shapes.Machine),
+                ["nodes"] = JsonText.Array(reply.Nodes, JsonViews.Node),
+                ["info"] = JsonViews.Info(reply.Info),
+                ["machines"] = JsonText.Array(reply.Machines, JsonViews.Machine),
                 ["more_machines"] = reply.MoreMachines,
             };
             call.Output.Print(json, table, "there are no nodes.");

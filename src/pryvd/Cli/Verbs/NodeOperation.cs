@@ -18,17 +18,17 @@ internal static class NodeOperation
     public static Option<bool> AcceptLoss() =>
         new("--accept-loss") { Description = "Proceed although the node has the only or newest copy of an instance's data" };
 
-    public static Verb Create(Kit kit, string action, string description, string said, params string[] examples)
+    public static Verb Create(GlobalOptions globals, string action, string description, string resultText, params string[] examples)
     {
         var (name, cause) = (Name(), Cause());
-        return new Verb(action, description, examples) { name, cause }.Does(kit, async call =>
+        return new Verb(action, description, examples) { name, cause }.WithAction(globals, async call =>
         {
             var node = call.Value(name);
-            var reply = await Ask(call, action, node, call.Value(cause));
-            call.Output.Print(Shapes.Write(reply), $"{Visible.Of(node)} {said}");
+            var reply = await Send(call, action, node, call.Value(cause));
+            call.Output.Print(JsonViews.Write(reply), $"{Visible.Sanitize(node)} {resultText}");
         });
     }
 
-    public static Task<WriteReply> Ask(Call call, string action, string node, string? cause, bool acceptLoss = false) => call.Write((id, options) =>
+    public static Task<WriteReply> Send(Call call, string action, string node, string? cause, bool acceptLoss = false) => call.Write((id, options) =>
         call.Daemon.Nodes.OperateNodeAsync(new OperateNodeRequest { RequestId = id, Node = node, Action = action, Cause = cause ?? "", AcceptLoss = acceptLoss }, options));
 }

@@ -8,8 +8,8 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class NodePlan
 {
-    public static Verb Create(Kit kit) =>
-        new Verb("plan", "Show which instances would be moved automatically off nodes that are short of resources, and why", "pryvd node plan").Does(kit, async call =>
+    public static Verb Create(GlobalOptions globals) =>
+        new Verb("plan", "Show which instances would be moved automatically off nodes that are short of resources, and why", "pryvd node plan").WithAction(globals, async call =>
         {
             var reply = await call.Read(options => call.Daemon.Components.PlanInstanceMovesAsync(new PlanInstanceMovesRequest(), options));
             var table = new TextTable("INSTANCE", "FROM", "TO", "WHY");

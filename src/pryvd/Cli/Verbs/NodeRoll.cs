@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class NodeRoll
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var tags = Flags.Tags();
         tags.Description = "Only nodes with this tag, KEY=VALUE; datacenter, group and node count as tags; may be repeated [default: all nodes]";
@@ -24,7 +24,7 @@ internal static class NodeRoll
             "pryvd node roll --run 'apt-get update && apt-get -y upgrade' --reboot", "pryvd node roll --tag datacenter=paris --run /usr/local/sbin/patch --approve", "pryvd node roll --tag node=n2 --reboot")
         {
             tags, run, reboot, approve, ignore, cause, detach, yes,
-        }.Does(kit, async call =>
+        }.WithAction(globals, async call =>
         {
             var request = new RollNodesRequest { Run = call.Value(run) ?? "", Reboot = call.Value(reboot), Approve = call.Value(approve), Cause = call.Value(cause) ?? "", Ignore = { call.Value(ignore) ?? [] } };
             foreach (var (key, value) in Pairs.Distinct(call.Value(tags), "--tag"))
@@ -37,19 +37,19 @@ internal static class NodeRoll
                 throw CliException.Usage("Specify what to do on each node.", "add --run COMMAND, --reboot, or both");
             }
 
-            await ComponentChange.Announce(call, call.Value(yes), What(request));
+            await ComponentChange.Announce(call, call.Value(yes), ConfirmationText(request));
             var reply = await call.Write(request, options => call.Daemon.Jobs.RollNodesAsync(request, options));
             return await JobStart.FollowAsync(call, reply, call.Value(detach), "updates the nodes");
         });
     }
 
-    private static string What(RollNodesRequest request)
+    private static string ConfirmationText(RollNodesRequest request)
     {
         var nodes = request.Tags.Count == 0 ? "All nodes" : $"The nodes with {Lines.Tags(request.Tags)}";
         var what = "are rebooted";
         if (request.Run.Length > 0)
         {
-            what = request.Reboot ? $"run '{Visible.Of(request.Run)}' and are rebooted" : $"run '{Visible.Of(request.Run)}'";
+            what = request.Reboot ? $"run '{Visible.Sanitize(request.Run)}' and are rebooted" : $"run '{Visible.Sanitize(request.Run)}'";
         }
 
         return $"{nodes} {what}, one after the other.";

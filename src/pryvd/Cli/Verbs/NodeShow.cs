@@ -9,21 +9,21 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class NodeShow
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = new Argument<string>("NODE") { Description = "Name or id of the node" };
         var stale = Flags.Stale();
-        return new Verb("show", "Show one node, what runs on it, and its history", "pryvd node show n2") { name, stale }.Does(kit, async call =>
+        return new Verb("show", "Show one node, what runs on it, and its history", "pryvd node show n2") { name, stale }.WithAction(globals, async call =>
         {
             var request = new GetNodeRequest { Node = call.Value(name), Mode = call.Mode(stale) };
             var reply = await call.Read(options => call.Daemon.Nodes.GetNodeAsync(request, options));
             if (call.Output.IsJson)
             {
-                call.Output.Print(Shape(reply));
+                call.Output.Print(ToJson(reply));
                 return;
             }
 
-            Facts(call, reply.Node).Print(call.Terminal);
+            Details(call, reply.Node).Print(call.Terminal);
             call.Terminal.Out.WriteLine();
             await PrintInstances(call, reply.Node.Name, request.Mode);
             History(call, reply).Print(call.Terminal);
@@ -31,11 +31,11 @@ internal static class NodeShow
         });
     }
 
-    private static JsonObject Shape(GetNodeReply reply)
+    private static JsonObject ToJson(GetNodeReply reply)
     {
-        var json = Shapes.Node(reply.Node);
+        var json = JsonViews.Node(reply.Node);
         json["history"] = JsonText.Array(reply.History, Transition);
-        json["info"] = Shapes.Info(reply.Info);
+        json["info"] = JsonViews.Info(reply.Info);
         return json;
     }
 
@@ -49,7 +49,7 @@ internal static class NodeShow
         ["index"] = step.Index,
     };
 
-    private static TextTable Facts(Call call, Node node) => new TextTable("NODE", node.Name)
+    private static TextTable Details(Call call, Node node) => new TextTable("NODE", node.Name)
         .Row("id", node.Id)
         .Row("state", Lines.State(node))
         .Row("trouble", node.TroubleText == "" ? "none" : node.TroubleText)
@@ -89,7 +89,7 @@ internal static class NodeShow
         var table = new TextTable("WHEN", "FROM", "TO", "CAUSE", "BY");
         foreach (var step in reply.History)
         {
-            table.Row(call.Output.Time(step.TimeMs), step.From, step.To, step.Cause, Lines.Person(step.Actor));
+            table.Row(call.Output.Time(step.TimeMs), step.From, step.To, step.Cause, Lines.ActorName(step.Actor));
         }
 
         return table;

@@ -9,7 +9,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class NodeTag
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = new Argument<string>("NODE") { Description = "Name or id of the node" };
         var set = new Argument<string[]>("KEY=VALUE") { Description = "Tags to set", Arity = ArgumentArity.ZeroOrMore };
@@ -23,24 +23,24 @@ internal static class NodeTag
                 result.AddError("Give tags to set (KEY=VALUE) or to remove (--remove KEY).");
             }
         });
-        return verb.Does(kit, async call =>
+        return verb.WithAction(globals, async call =>
         {
             var request = new TagNodeRequest { Node = call.Value(name) };
             request.Set.Add(Pairs.Distinct(call.Value(set), "").ToDictionary(pair => pair.Key, pair => pair.Value));
             request.Remove.Add(call.Value(remove) ?? []);
             var reply = await call.Write(request, options => call.Daemon.Nodes.TagNodeAsync(request, options));
-            var stays = call.Output.IsJson || request.Set.GetValueOrDefault("duty.worker") != "no" ? "" : await Staying(call, request.Node);
-            call.Output.Print(Shapes.Write(reply), $"The tags of {Visible.Of(request.Node)} are changed.{stays}");
+            var stays = call.Output.IsJson || request.Set.GetValueOrDefault("duty.worker") != "no" ? "" : await RemainingInstancesText(call, request.Node);
+            call.Output.Print(JsonViews.Write(reply), $"The tags of {Visible.Sanitize(request.Node)} are changed.{stays}");
         });
     }
 
     /// <summary>Lists the instances that stay on a node that is no longer a worker. Empty if there are none.</summary>
-    private static async Task<string> Staying(Call call, string node)
+    private static async Task<string> RemainingInstancesText(Call call, string node)
     {
         try
         {
-            var there = await InstancesOn.Node(call, node);
-            return there.Count == 0 ? "" : $" It gets no new instances. These stay: {Visible.Of(Lines.Names([.. there.Select(instance => instance.Id)]))}; 'pryvd component move' and 'pryvd node drain' move them to other nodes.";
+            var instances = await InstancesOn.Node(call, node);
+            return instances.Count == 0 ? "" : $" It gets no new instances. These stay: {Visible.Sanitize(Lines.Names([.. instances.Select(instance => instance.Id)]))}; 'pryvd component move' and 'pryvd node drain' move them to other nodes.";
         }
         catch (RpcException)
         {

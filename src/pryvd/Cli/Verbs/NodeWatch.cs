@@ -8,11 +8,11 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class NodeWatch
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var since = Since.Option("Only changes since this time, or after this position [default: the current nodes, then changes]");
         return new Verb("watch", "Print the nodes, then each change, until Ctrl-C (exit 130)", "pryvd node watch", "pryvd node watch -o json") { since }
-        .Does(kit, async call => await new Watch(call).Follow(
+        .WithAction(globals, async call => await new Watch(call).Follow(
             (position, options) => call.Daemon.Nodes.WatchNodes(new WatchNodesRequest { Since = position }, options),
             await Since.PositionAsync(call, call.Value(since)),
             (NodeChange change) => change.Position,
@@ -23,7 +23,7 @@ internal static class NodeWatch
     {
         var node = change.Node;
         var what = change.Removed ? "removed" : $"{Lines.State(node)}  {node.Role}  {node.Address}  {Lines.Tags(node.Tags)}";
-        var json = new JsonObject { ["node"] = Shapes.Node(node), ["removed"] = change.Removed, ["position"] = JsonText.OrNull(change.Position) };
+        var json = new JsonObject { ["node"] = JsonViews.Node(node), ["removed"] = change.Removed, ["position"] = JsonText.OrNull(change.Position) };
         call.Output.Item(json, $"{node.Name}  {what}".TrimEnd());
     }
 }

@@ -7,21 +7,21 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class NotifyList
 {
-    public static Verb Create(Kit kit) => new Verb("list", "List the receivers of alerts; 'pryvd var set pryvd.notify.NAME=...' adds one", "pryvd notify list").Does(kit, async call =>
+    public static Verb Create(GlobalOptions globals) => new Verb("list", "List the receivers of alerts; 'pryvd var set pryvd.notify.NAME=...' adds one", "pryvd notify list").WithAction(globals, async call =>
     {
         var reply = await call.Read(options => call.Daemon.Receivers.ListReceiversAsync(new ListReceiversRequest(), options));
         var table = new TextTable("NAME", "FORM", "TO", "ONLY", "LAST MESSAGE", "PROBLEM");
         foreach (var receiver in reply.Receivers)
         {
-            table.Row(receiver.Name, receiver.Form, receiver.To, Only(receiver), receiver.SentMs > 0 ? call.Output.Time(receiver.SentMs) : "", receiver.Problem);
+            table.Row(receiver.Name, receiver.Form, receiver.To, FilterText(receiver), receiver.SentMs > 0 ? call.Output.Time(receiver.SentMs) : "", receiver.Problem);
         }
 
-        call.Output.Print(new JsonObject { ["receivers"] = JsonText.Array(reply.Receivers, Shape) }, table, """no receivers are configured: pryvd var set 'pryvd.notify.ops={"mail": "ops@example.com", "server": "smtp.example.com"}'""");
+        call.Output.Print(new JsonObject { ["receivers"] = JsonText.Array(reply.Receivers, ToJson) }, table, """no receivers are configured: pryvd var set 'pryvd.notify.ops={"mail": "ops@example.com", "server": "smtp.example.com"}'""");
     });
 
-    private static string Only(Receiver receiver) => string.Join(' ', receiver.Components.Concat(receiver.Groups).Concat(receiver.Kinds));
+    private static string FilterText(Receiver receiver) => string.Join(' ', receiver.Components.Concat(receiver.Groups).Concat(receiver.Kinds));
 
-    private static JsonObject Shape(Receiver receiver) => new()
+    private static JsonObject ToJson(Receiver receiver) => new()
     {
         ["name"] = receiver.Name,
         ["form"] = receiver.Form,

@@ -8,9 +8,9 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class NotifySilence
 {
-    private static readonly TimeSpan Usual = TimeSpan.FromHours(1);
+    private static readonly TimeSpan DefaultDuration = TimeSpan.FromHours(1);
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var names = new Argument<string[]?>("NAME") { Description = "Components, nodes or kinds of notices [default: everything]", Arity = ArgumentArity.ZeroOrMore };
         var time = Flags.Duration("--for", "How long [default: 1h]");
@@ -25,9 +25,9 @@ internal static class NotifySilence
                 result.AddError("--end and --for cannot be combined.");
             }
         });
-        return verb.Does(kit, async call =>
+        return verb.WithAction(globals, async call =>
         {
-            var request = new SetSilenceRequest { Names = { call.Optional(names) ?? [] }, ForMs = call.Value(end) ? 0 : (long)(call.Value(time) ?? Usual).TotalMilliseconds };
+            var request = new SetSilenceRequest { Names = { call.Optional(names) ?? [] }, ForMs = call.Value(end) ? 0 : (long)(call.Value(time) ?? DefaultDuration).TotalMilliseconds };
             var reply = await call.Once(options => call.Daemon.Receivers.SetSilenceAsync(request, options));
             var what = request.Names.Count == 0 ? "everything" : Lines.Names(request.Names);
             var json = new JsonObject { ["names"] = JsonText.Array(request.Names, name => JsonValue.Create(name)), ["until"] = Times.Rfc3339(reply.UntilMs) };

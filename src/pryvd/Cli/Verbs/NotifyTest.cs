@@ -9,22 +9,22 @@ namespace Pryvd.Cli.Verbs;
 internal static class NotifyTest
 {
     /// <summary>Long, because mail servers delay unknown senders on purpose.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(25);
+    private static readonly TimeSpan DeliveryTimeout = TimeSpan.FromSeconds(25);
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = new Argument<string>("NAME") { Description = "Name of the receiver, as in pryvd.notify.NAME" };
-        return new Verb("test", "Send a test message and show the receiver's response", "pryvd notify test ops") { name }.Does(kit, async call =>
+        return new Verb("test", "Send a test message and show the receiver's response", "pryvd notify test ops") { name }.WithAction(globals, async call =>
         {
             var receiver = call.Value(name);
-            var reply = await call.Once(options => call.Daemon.Receivers.TestReceiverAsync(new TestReceiverRequest { Name = receiver }, options), Patience);
+            var reply = await call.Once(options => call.Daemon.Receivers.TestReceiverAsync(new TestReceiverRequest { Name = receiver }, options), DeliveryTimeout);
             if (!reply.Delivered)
             {
-                throw new CliException(ExitCode.Failed, $"The message to {receiver} was not delivered: {Visible.Of(reply.Answer)}", $"it was sent from the leader, {reply.Node}; another leader would send from its own machine");
+                throw new CliException(ExitCode.Failed, $"The message to {receiver} was not delivered: {Visible.Sanitize(reply.Answer)}", $"it was sent from the leader, {reply.Node}; another leader would send from its own machine");
             }
 
             var json = new JsonObject { ["delivered"] = reply.Delivered, ["answer"] = reply.Answer, ["node"] = reply.Node };
-            call.Output.Print(json, $"{reply.Node} sent a test message to {receiver}. {Visible.Of(reply.Answer)}");
+            call.Output.Print(json, $"{reply.Node} sent a test message to {receiver}. {Visible.Sanitize(reply.Answer)}");
         });
     }
 }

@@ -7,7 +7,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class RaftDigest
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var atLeast = new Option<long?>("--at-least") { Description = "Wait until this index is applied here", HelpName = "INDEX" };
         atLeast.Validators.Add(result =>
@@ -20,7 +20,7 @@ internal static class RaftDigest
         var stale = Flags.Stale();
         return new Verb(
             "digest", "A hash of this node's state; equal on all nodes at the same index", "pryvd raft digest", "pryvd raft digest --at-least 1200 -o json")
-        { atLeast, stale }.Does(kit, async call =>
+        { atLeast, stale }.WithAction(globals, async call =>
         {
             var request = new GetDigestRequest { AtLeast = call.Value(atLeast) ?? 0 };
             var reply = await call.Once(options => call.Daemon.Raft.GetDigestAsync(request, options));

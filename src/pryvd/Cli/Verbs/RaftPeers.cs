@@ -7,11 +7,11 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class RaftPeers
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var stale = Flags.Stale();
         return new Verb("peers", "The members of the consensus group, as this node knows them", "pryvd raft peers -o json") { stale }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var reply = await call.Once(options => call.Daemon.Raft.ListPeersAsync(new ListPeersRequest(), options));
             var table = new TextTable("NAME", "MEMBER", "ROLE", "LEADER", "ADDRESS", "ON DISK");
@@ -20,13 +20,13 @@ internal static class RaftPeers
                 table.Row(peer.Name, peer.Member_, peer.Role, peer.Leader ? "yes" : "", peer.Address, peer.MatchIndex < 0 ? "?" : $"{peer.MatchIndex}");
             }
 
-            call.Output.Print(Shape(reply), table, "this node knows of no members.");
+            call.Output.Print(ToJson(reply), table, "this node knows of no members.");
         });
     }
 
-    private static JsonObject Shape(ListPeersReply reply) => new()
+    private static JsonObject ToJson(ListPeersReply reply) => new()
     {
-        ["members"] = JsonText.Array(reply.Members, Shapes.Member),
+        ["members"] = JsonText.Array(reply.Members, JsonViews.Member),
         ["configuration_index"] = reply.ConfigurationIndex,
         ["joint"] = reply.Joint,
     };

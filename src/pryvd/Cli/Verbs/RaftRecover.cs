@@ -9,7 +9,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class RaftRecover
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var key = new Option<string>("--recovery-key")
         {
@@ -19,21 +19,21 @@ internal static class RaftRecover
         return new Verb(
             "recover", "Recover from the permanent loss of a majority: start a new epoch with this node alone. Each survivor shows its last entry before it asks; confirm on one node only, the one with the highest term and, among those, the highest index",
             "pryvd raft recover", "pryvd raft recover --yes -o json") { key, yes }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var secret = call.Value(key) is { } path ? await BoundedText.Secret(path, "recovery key", call.Terminal, call.Stop) : "";
             var before = await call.Once(options => call.Daemon.Raft.RecoverAsync(new RecoverRequest { RecoveryKey = secret }, options));
-            await Question.Confirm(call, call.Value(yes), What(before));
+            await Question.Confirm(call, call.Value(yes), ConfirmationText(before));
             var after = await call.Once(options => call.Daemon.Raft.RecoverAsync(new RecoverRequest { Confirm = true, RecoveryKey = secret }, options));
-            call.Output.Print(Shape(after), $"This node continues alone in epoch {after.Epoch}, from index {after.LastIndex}.", Visible.Of(after.Message));
+            call.Output.Print(ToJson(after), $"This node continues alone in epoch {after.Epoch}, from index {after.LastIndex}.", Visible.Sanitize(after.Message));
         });
     }
 
-    private static string What(RecoverReply reply) =>
+    private static string ConfirmationText(RecoverReply reply) =>
         $"{reply.Message} This node has entries up to {reply.LastIndex} (term {reply.LastTerm}) and knows that those up to {reply.CommitIndex} are committed; later entries on other nodes are lost. "
         + $"Members that must join again: {(reply.LostMembers.Count == 0 ? "none" : string.Join(", ", reply.LostMembers))}.";
 
-    private static JsonObject Shape(RecoverReply reply) => new()
+    private static JsonObject ToJson(RecoverReply reply) => new()
     {
         ["epoch"] = reply.Epoch,
         ["last_index"] = reply.LastIndex,

@@ -8,19 +8,19 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class RaftRemove
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var member = new Argument<string>("MEMBER") { Description = "Node name, node id or member id" };
         var yes = Flags.Yes();
         return new Verb("remove", "Remove a member from the consensus group; its node, if any, leaves the cluster too", "pryvd raft remove n3 --yes") { member, yes }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             await Question.Confirm(
                 call, call.Value(yes),
                 $"{call.Value(member)} is removed from the consensus group and can never rejoin as the same member. If it belongs to a node, that node is decommissioned and needs a new token to rejoin.");
             var request = new RemoveMemberRequest { Member = call.Value(member) };
             var reply = await call.Once(options => call.Daemon.Raft.RemoveMemberAsync(request, options));
-            call.Output.Print(Shapes.Write(reply), $"{Visible.Of(request.Member)} is no longer a member.");
+            call.Output.Print(JsonViews.Write(reply), $"{Visible.Sanitize(request.Member)} is no longer a member.");
         });
     }
 }

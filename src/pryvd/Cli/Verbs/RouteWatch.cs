@@ -8,13 +8,13 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class RouteWatch
 {
-    public static Verb Create(Kit kit) =>
+    public static Verb Create(GlobalOptions globals) =>
         new Verb("watch", "Print the whole table of routes, now and after each change, until Ctrl-C (exit 130)", "pryvd route watch -o json")
-        .Does(kit, call => new Watch(call).Follow(
+        .WithAction(globals, call => new Watch(call).Follow(
             (_, options) => call.Daemon.Routes.WatchRoutes(new WatchRoutesRequest(), options),
             "",
             (ListRoutesReply _) => "",
-            reply => call.Output.Item(ComponentShapes.Routes(reply), Line(reply))));
+            reply => call.Output.Item(ComponentJson.Routes(reply), Line(reply))));
 
     private static string Line(ListRoutesReply reply) =>
         $"index {reply.AppliedIndex}:" + string.Concat(reply.Routes.SelectMany(route =>

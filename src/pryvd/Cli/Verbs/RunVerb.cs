@@ -9,7 +9,7 @@ internal static class RunVerb
 {
     private const string SocketKey = "socket";
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var config = new Option<string>("--config") { Description = $"Settings file (PRYVD_CONFIG) [default: {DaemonOptions.DefaultConfigFile}]", HelpName = "FILE" };
         var flags = SettingKey.All.Where(key => key.Key != SocketKey).ToDictionary(key => key.Key, Flag);
@@ -21,35 +21,35 @@ internal static class RunVerb
             verb.Add(flag);
         }
 
-        return verb.Does(kit, call =>
+        return verb.WithAction(globals, call =>
         {
-            var given = flags.ToDictionary(flag => flag.Key, flag => Given(call, flag.Value));
-            given[SocketKey] = call.Value(kit.Socket) is { } socket ? [socket] : [];
+            var flagValues = flags.ToDictionary(flag => flag.Key, flag => ValuesOf(call, flag.Value));
+            flagValues[SocketKey] = call.Value(globals.Socket) is { } socket ? [socket] : [];
             var result = Read();
-            return result.Options is { } options ? call.Parts!.Run(options, Read, call.Stop) : throw Refused(result.Problems);
+            return result.Options is { } options ? call.EntryPoints!.Run(options, Read, call.Stop) : throw InvalidSettings(result.Errors);
 
-            ConfigResult Read() => DaemonConfiguration.Load(call.Value(config), given, call.Terminal.Environment);
+            ConfigResult Read() => DaemonConfiguration.Load(call.Value(config), flagValues, call.Terminal.Environment);
         });
     }
 
-    public static CliException Refused(IReadOnlyList<ConfigProblem> problems) => CliException.Usage(
-        problems.Count == 1 ? $"{problems[0]}" : $"{problems.Count} settings cannot be used: {string.Join(" | ", problems)}",
+    public static CliException InvalidSettings(IReadOnlyList<ConfigError> errors) => CliException.Usage(
+        errors.Count == 1 ? $"{errors[0]}" : $"{errors.Count} settings cannot be used: {string.Join(" | ", errors)}",
         "see 'pryvd run --help' for the settings");
 
-    private static IReadOnlyList<string> Given(Call call, Option flag) => flag switch
+    private static IReadOnlyList<string> ValuesOf(Call call, Option flag) => flag switch
     {
         Option<string[]> many => call.Value(many) ?? [],
         Option<string> one => call.Value(one) is { } value ? [value] : [],
         _ => [],
     };
 
-    private static Option Flag(SettingKey key) => key.Shape switch
+    private static Option Flag(SettingKey key) => key.Kind switch
     {
-        SettingShape.List or SettingShape.Map => new Option<string[]>(key.Flag)
+        SettingKind.List or SettingKind.Map => new Option<string[]>(key.Flag)
         {
             Description = key.Help + "; may be repeated",
-            HelpName = key.Shape == SettingShape.Map ? "K=V" : "VALUE",
+            HelpName = key.Kind == SettingKind.Map ? "K=V" : "VALUE",
         },
-        _ => new Option<string>(key.Flag) { Description = key.Help, HelpName = key.Shape == SettingShape.Path ? "PATH" : "VALUE" },
+        _ => new Option<string>(key.Flag) { Description = key.Help, HelpName = key.Kind == SettingKind.Path ? "PATH" : "VALUE" },
     };
 }

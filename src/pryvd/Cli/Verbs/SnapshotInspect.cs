@@ -8,37 +8,37 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class SnapshotInspect
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var file = new Argument<string>("FILE") { Description = "A file that 'snapshot save' wrote" };
         return new Verb("inspect", "Check a snapshot and say what is in it; needs no daemon", "pryvd snapshot inspect /backup/state.snapshot") { file }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
-            var facts = await call.Parts!.Snapshots.Inspect(Path.GetFullPath(call.Value(file)), call.Stop);
-            call.Output.Print(Shape(facts), Table(facts), "");
+            var info = await call.EntryPoints!.Snapshots.Inspect(Path.GetFullPath(call.Value(file)), call.Stop);
+            call.Output.Print(ToJson(info), Table(info), "");
         });
     }
 
-    private static JsonObject Shape(SnapshotFacts facts) => new()
+    private static JsonObject ToJson(SnapshotSummary info) => new()
     {
-        ["cluster"] = facts.Cluster,
-        ["cluster_id"] = facts.ClusterId,
-        ["epoch"] = facts.Epoch,
-        ["term"] = facts.Term,
-        ["index"] = facts.Index,
-        ["cluster_version"] = facts.ClusterVersion,
-        ["digest"] = facts.Digest,
-        ["bytes"] = facts.Bytes,
-        ["nodes"] = facts.Nodes,
-        ["vars"] = facts.Vars,
-        ["format"] = facts.Format,
+        ["cluster"] = info.Cluster,
+        ["cluster_id"] = info.ClusterId,
+        ["epoch"] = info.Epoch,
+        ["term"] = info.Term,
+        ["index"] = info.Index,
+        ["cluster_version"] = info.ClusterVersion,
+        ["digest"] = info.Digest,
+        ["bytes"] = info.Bytes,
+        ["nodes"] = info.Nodes,
+        ["vars"] = info.Vars,
+        ["format"] = info.Format,
     };
 
-    private static TextTable Table(SnapshotFacts facts) => new TextTable("SNAPSHOT", "OK")
-        .Row("cluster", $"{facts.Cluster} ({facts.ClusterId})")
-        .Row("index", $"{facts.Index} (term {facts.Term}, epoch {facts.Epoch})")
-        .Row("cluster version", $"{facts.ClusterVersion}")
-        .Row("digest", facts.Digest)
-        .Row("size", $"{facts.Bytes} bytes, format {facts.Format}")
-        .Row("holds", $"{facts.Nodes} nodes, {facts.Vars} variables");
+    private static TextTable Table(SnapshotSummary info) => new TextTable("SNAPSHOT", "OK")
+        .Row("cluster", $"{info.Cluster} ({info.ClusterId})")
+        .Row("index", $"{info.Index} (term {info.Term}, epoch {info.Epoch})")
+        .Row("cluster version", $"{info.ClusterVersion}")
+        .Row("digest", info.Digest)
+        .Row("size", $"{info.Bytes} bytes, format {info.Format}")
+        .Row("holds", $"{info.Nodes} nodes, {info.Vars} variables");
 }

@@ -9,7 +9,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class SnapshotRestore
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var file = new Argument<string>("FILE") { Description = "A file that 'snapshot save' wrote" };
         var dataDir = new Option<string>("--data-dir") { Description = "An empty folder, or one that does not exist yet", HelpName = "DIR", Required = true };
@@ -24,21 +24,21 @@ internal static class SnapshotRestore
         return new Verb(
             "restore", "Begin a new epoch of a cluster from a snapshot, on one node, with no daemon running",
             "pryvd snapshot restore state.snapshot --data-dir /var/lib/pryvd --recovery-key recovery.key") { file, dataDir, identityDir, key, name, advertise, yes }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var (source, target) = (Path.GetFullPath(call.Value(file)), Path.GetFullPath(call.Value(dataDir)!));
-            var identity = (call.Value(identityDir) ?? call.Terminal.Environment("PRYVD_IDENTITY_DIR")) is { Length: > 0 } given ? Path.GetFullPath(given) : null;
+            var identity = (call.Value(identityDir) ?? call.Terminal.Environment("PRYVD_IDENTITY_DIR")) is { Length: > 0 } identityPath ? Path.GetFullPath(identityPath) : null;
             await Question.Confirm(
                 call, call.Value(yes),
                 $"{source} will be restored to {target} as a new epoch. Changes made after the snapshot are lost, and all other nodes of the cluster must join again.");
             var secret = await BoundedText.Secret(call.Value(key)!, "recovery key", call.Terminal, call.Stop);
-            var restored = await call.Parts!.Snapshots.Restore(
+            var restored = await call.EntryPoints!.Snapshots.Restore(
                 new RestoreRequest(source, target, identity, secret, call.Value(name), call.Value(advertise)), call.Stop);
-            call.Output.Print(Shape(restored), Lines(restored));
+            call.Output.Print(ToJson(restored), Lines(restored));
         });
     }
 
-    private static JsonObject Shape(RestoredState restored) => new()
+    private static JsonObject ToJson(RestoredState restored) => new()
     {
         ["cluster"] = restored.Cluster,
         ["node"] = restored.Node,

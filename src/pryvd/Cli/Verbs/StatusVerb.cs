@@ -6,18 +6,18 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class StatusVerb
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         // The status is always this node's own view. Scripts may pass --stale to every read, so it is accepted here too.
         var stale = Flags.Stale();
         return new Verb(
             "status", "Show the cluster's status, as this node sees it", "pryvd status", "pryvd status -o json", "watch -n 1 pryvd status") { stale }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var status = await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
             if (call.Output.IsJson)
             {
-                call.Output.Print(StatusShape.Of(status));
+                call.Output.Print(StatusJson.Create(status));
             }
             else
             {

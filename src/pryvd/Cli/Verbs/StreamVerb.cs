@@ -12,9 +12,9 @@ namespace Pryvd.Cli.Verbs;
 /// </summary>
 internal static class StreamVerb
 {
-    private const int PieceBytes = 256 << 10;
+    private const int ChunkBytes = 256 << 10;
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var node = new Argument<string>("NODE") { Description = "Node that runs the program" };
         var what = new Argument<string>("WHAT") { Description = "Kind of stream to open" };
@@ -22,9 +22,9 @@ internal static class StreamVerb
         var rest = new Argument<string[]>("IGNORED") { Description = "Extra arguments that callers add for ssh", Arity = ArgumentArity.ZeroOrMore };
         var verb = new Verb("stream", "Connect standard input and output to a program that another node starts for a job", "pryvd stream n2 home 17") { node, what, job, rest };
         verb.Hidden = true;
-        return verb.Does(kit, async call =>
+        return verb.WithAction(globals, async call =>
         {
-            using var stream = call.Daemon.Streams.Join(call.StreamOptions(call.GivenTimeout));
+            using var stream = call.Daemon.Streams.Join(call.StreamOptions(call.ExplicitTimeout));
             await stream.RequestStream.WriteAsync(new StreamPiece { Opening = new StreamOpening { Node = call.Value(node), What = call.Value(what), Job = call.Value(job) } }, call.Stop);
 
             // Not awaited, because the remote process may exit while its input is still open.
@@ -35,7 +35,7 @@ internal static class StreamVerb
 
     private static async Task SendAsync(Stream from, IClientStreamWriter<StreamPiece> to, CancellationToken cancel)
     {
-        var buffer = new byte[PieceBytes];
+        var buffer = new byte[ChunkBytes];
         for (int read; (read = await from.ReadAsync(buffer, cancel)) > 0;)
         {
             await to.WriteAsync(new StreamPiece { Data = UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, read)) }, cancel);

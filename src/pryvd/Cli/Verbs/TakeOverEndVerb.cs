@@ -10,17 +10,17 @@ namespace Pryvd.Cli.Verbs;
 [SupportedOSPlatform("linux")]
 internal static class TakeOverEndVerb
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
-        var verb = new Verb(LeftTakeOver.Verb, "Finish or roll back an interrupted take-over of a compose project; started by the daemon", $"pryvd {LeftTakeOver.Verb}") { Hidden = true };
-        return verb.Does(kit, async call =>
+        var verb = new Verb(TakeOverRecovery.Verb, "Finish or roll back an interrupted take-over of a compose project; started by the daemon", $"pryvd {TakeOverRecovery.Verb}") { Hidden = true };
+        return verb.WithAction(globals, async call =>
         {
-            using var own = await ProjectTakeOver.OpenAsync(call);
-            if (File.Exists(own.Folder.Note))
+            using var takeOver = await ProjectTakeOver.OpenAsync(call);
+            if (File.Exists(takeOver.Folder.Journal))
             {
-                var note = TakeOverNote.Read(own.Folder.Note);
-                own.Say($"the take-over of {note.Project} was interrupted");
-                await own.Of(new ProjectEngine(new Engine(note.Engine)), note.Component, files: null, _ => Task.CompletedTask).EndAsync(note);
+                var journal = TakeOverJournal.Read(takeOver.Folder.Journal);
+                takeOver.Log($"the take-over of {journal.Project} was interrupted");
+                await takeOver.CreateTakeOver(new ProjectEngine(new Engine(journal.Engine)), journal.Component, files: null, _ => Task.CompletedTask).RecoverAsync(journal);
             }
         });
     }

@@ -7,26 +7,26 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class TokenCreate
 {
-    private static readonly TimeSpan _day = TimeSpan.FromHours(24);
+    private static readonly TimeSpan DefaultTtl = TimeSpan.FromHours(24);
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var ttl = Flags.Duration("--ttl", "How long the token is valid, for example 30m, 24h or 7d [default: 24h]");
         var role = Flags.OneOf("--role", "Role of the joining node [default: auto]", "auto", "voter", "observer", "witness");
-        ttl.Validators.Add(result => AtLeastASecond(result));
+        ttl.Validators.Add(result => ValidateTtl(result));
         return new Verb(
             "create", "Create a token that lets one node join", "pryvd token create", "pryvd token create --ttl 1h --role witness -o json") { ttl, role }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
-            var seconds = (long)(call.Value(ttl) ?? _day).TotalSeconds;
+            var seconds = (long)(call.Value(ttl) ?? DefaultTtl).TotalSeconds;
             var reply = await call.Write((id, options) => call.Daemon.Tokens.CreateTokenAsync(
                 new CreateTokenRequest { RequestId = id, TtlSeconds = seconds, Role = call.Value(role) ?? "auto" }, options));
             call.Output.Print(
-                Shape(reply), reply.Token, "", $"id {reply.Id}, role {reply.Role}, valid for one node until {call.Output.Time(reply.ExpiresMs)}.", "On the new node, with the token in a file:", "", reply.JoinLine);
+                ToJson(reply), reply.Token, "", $"id {reply.Id}, role {reply.Role}, valid for one node until {call.Output.Time(reply.ExpiresMs)}.", "On the new node, with the token in a file:", "", reply.JoinLine);
         });
     }
 
-    private static void AtLeastASecond(System.CommandLine.Parsing.OptionResult result)
+    private static void ValidateTtl(System.CommandLine.Parsing.OptionResult result)
     {
         if (result.Tokens.Count == 1 && DurationText.TryParse(result.Tokens[0].Value, out var ttl) && ttl < TimeSpan.FromSeconds(1))
         {
@@ -34,7 +34,7 @@ internal static class TokenCreate
         }
     }
 
-    private static JsonObject Shape(CreateTokenReply reply) => new()
+    private static JsonObject ToJson(CreateTokenReply reply) => new()
     {
         ["token"] = reply.Token,
         ["id"] = reply.Id,

@@ -7,27 +7,27 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class TokenList
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var stale = Flags.Stale();
         return new Verb("list", "List tokens and who used them; the secret values are never stored", "pryvd token list") { stale }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new ListTokensRequest { Mode = call.Mode(stale) };
             var reply = await call.Read(options => call.Daemon.Tokens.ListTokensAsync(request, options));
             var table = new TextTable("ID", "STATE", "ROLE", "EXPIRES", "USED BY", "CREATED BY");
             foreach (var token in reply.Tokens)
             {
-                table.Row(token.Id, token.State, token.Role, call.Output.Time(token.ExpiresMs), token.UsedBy, Lines.Person(token.CreatedBy));
+                table.Row(token.Id, token.State, token.Role, call.Output.Time(token.ExpiresMs), token.UsedBy, Lines.ActorName(token.CreatedBy));
             }
 
-            var json = new JsonObject { ["tokens"] = JsonText.Array(reply.Tokens, Shape), ["info"] = Shapes.Info(reply.Info) };
+            var json = new JsonObject { ["tokens"] = JsonText.Array(reply.Tokens, ToJson), ["info"] = JsonViews.Info(reply.Info) };
             call.Output.Print(json, table, "there are no tokens.");
             call.Output.Age(reply.Info);
         });
     }
 
-    private static JsonObject Shape(TokenInfo token) => new()
+    private static JsonObject ToJson(TokenInfo token) => new()
     {
         ["id"] = token.Id,
         ["state"] = token.State,

@@ -10,76 +10,76 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class TopVerb
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Metrics are read less often than the rest, because nodes sample them only every ten seconds.</summary>
-    private const int RoundsForFigures = 5;
+    private const int RefreshesPerMetricsRead = 5;
 
-    public static Verb Create(Kit kit) => new Verb(
+    public static Verb Create(GlobalOptions globals) => new Verb(
         "top", "Show the whole cluster on one screen, refreshed until Ctrl-C; printed once if piped", "pryvd top", "pryvd top | head -n 20")
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
-            var picture = await Read(call, await PresentFigures.Read(call));
+            var snapshot = await Read(call, await CurrentMetrics.Read(call));
             if (call.Output.IsJson)
             {
-                call.Output.Print(picture.Json());
+                call.Output.Print(snapshot.Json());
             }
             else if (!call.Terminal.OutIsTerminal)
             {
-                picture.Print(call.Terminal);
+                snapshot.Print(call.Terminal);
             }
             else
             {
-                await Follow(call, picture);
+                await Follow(call, snapshot);
             }
         });
 
-    private static async Task Follow(Call call, Picture picture)
+    private static async Task Follow(Call call, ClusterSnapshot snapshot)
     {
         using var screen = new FullScreen(call.Terminal);
-        var trouble = "";
-        Deadline? end = call.GivenTimeout is { } time ? Deadline.In(time) : null;
-        for (var round = 1; end is not { IsOver: true }; round++)
+        var warning = "";
+        Deadline? end = call.ExplicitTimeout is { } time ? Deadline.In(time) : null;
+        for (var round = 1; end is not { IsExpired: true }; round++)
         {
             screen.Paint(terminal =>
             {
-                terminal.Out.Write(trouble);
-                picture.Print(terminal);
+                terminal.Out.Write(warning);
+                snapshot.Print(terminal);
             });
-            await Task.Delay(Pause, call.Terminal.Clock, call.Stop);
+            await Task.Delay(RefreshInterval, call.Terminal.Clock, call.Stop);
             try
             {
-                (picture, trouble) = (await Read(call, round % RoundsForFigures == 0 ? await PresentFigures.Read(call) : picture.Figures), "");
+                (snapshot, warning) = (await Read(call, round % RefreshesPerMetricsRead == 0 ? await CurrentMetrics.Read(call) : snapshot.Metrics), "");
             }
             catch (RpcException failure) when (!call.Stop.IsCancellationRequested)
             {
-                trouble = $"The daemon is not responding, so this view is out of date: {Visible.Of(failure.Status.Detail)}\n";
+                warning = $"The daemon is not responding, so this view is out of date: {Visible.Sanitize(failure.Status.Detail)}\n";
             }
         }
     }
 
     /// <summary>Reads this node's local state, so that it works without a leader.</summary>
-    private static async Task<Picture> Read(Call call, PresentFigures figures)
+    private static async Task<ClusterSnapshot> Read(Call call, CurrentMetrics metrics)
     {
         var stale = new ReadMode { Stale = true };
         var status = await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
         var nodes = await call.Once(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest { Mode = stale }, options));
         var components = await Pages.All(call, new ListComponentsRequest { Mode = stale });
         var jobs = await call.Once(options => call.Daemon.Jobs.ListJobsAsync(new ListJobsRequest { Mode = stale }, options));
-        return new Picture(status, nodes.Nodes, components.Components, jobs.Jobs, figures);
+        return new ClusterSnapshot(status, nodes.Nodes, components.Components, jobs.Jobs, metrics);
     }
 
-    private sealed record Picture(StatusReply Status, IReadOnlyList<Node> Nodes, IReadOnlyList<Component> Components, IReadOnlyList<Job> Jobs, PresentFigures Figures)
+    private sealed record ClusterSnapshot(StatusReply Status, IReadOnlyList<Node> Nodes, IReadOnlyList<Component> Components, IReadOnlyList<Job> Jobs, CurrentMetrics Metrics)
     {
-        public void Print(Terminal terminal) => new TopPage(terminal).Print(Status, Nodes, Components, Jobs, Figures);
+        public void Print(Terminal terminal) => new TopPage(terminal).Print(Status, Nodes, Components, Jobs, Metrics);
 
         public JsonObject Json() => new()
         {
-            ["status"] = StatusShape.Of(Status),
-            ["nodes"] = JsonText.Array(Nodes, Shapes.Node),
-            ["components"] = JsonText.Array(Components, ComponentShapes.Component),
-            ["jobs"] = JsonText.Array(Jobs, JobText.Shape),
-            ["figures"] = Figures.Json(),
+            ["status"] = StatusJson.Create(Status),
+            ["nodes"] = JsonText.Array(Nodes, JsonViews.Node),
+            ["components"] = JsonText.Array(Components, ComponentJson.Component),
+            ["jobs"] = JsonText.Array(Jobs, JobFormatter.ToJson),
+            ["figures"] = Metrics.Json(),
         };
     }
 }

@@ -10,17 +10,17 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class TrafficVerb
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var since = new Option<string>("--since") { Description = "Show the requests per host name over this period instead, up to a day", HelpName = "TIME" };
         since.Validators.Add(result =>
         {
-            if (result.Tokens is [{ Value: var text }] && !(DurationText.TryParse(text, out var time) && time > TimeSpan.Zero && time <= TrafficSpan.Longest))
+            if (result.Tokens is [{ Value: var text }] && !(DurationText.TryParse(text, out var time) && time > TimeSpan.Zero && time <= TrafficSpan.MaxSpan))
             {
                 result.AddError($"'{text}' is not a duration of at most one day; use for example 15m, 1h or 24h.");
             }
         });
-        return new Verb("traffic", "Show the last minute's requests, by host name and instance, as the proxies of the cluster logged them", "pryvd traffic", "pryvd traffic --since 1h", "pryvd traffic -o json") { since }.Does(kit, async call =>
+        return new Verb("traffic", "Show the last minute's requests, by host name and instance, as the proxies of the cluster logged them", "pryvd traffic", "pryvd traffic --since 1h", "pryvd traffic -o json") { since }.WithAction(globals, async call =>
         {
             if (call.Value(since) is { } text && DurationText.TryParse(text, out var time))
             {
@@ -37,7 +37,7 @@ internal static class TrafficVerb
                     Number(item.RequestRate), Number(item.ErrorRate), Number(item.ByteRate / 1_000), Time(item.MedianSeconds), Time(item.SlowSeconds), item.Proxy);
             }
 
-            var json = new JsonObject { ["traffic"] = JsonText.Array(reply.Traffic, Shape), ["missing"] = JsonText.Array(reply.Missing, name => JsonValue.Create(name)) };
+            var json = new JsonObject { ["traffic"] = JsonText.Array(reply.Traffic, ToJson), ["missing"] = JsonText.Array(reply.Missing, name => JsonValue.Create(name)) };
             call.Output.Print(json, table, "no proxy has logged a request; a proxy's component file declares its access log under 'traffic'.");
             if (reply.Missing.Count > 0)
             {
@@ -46,7 +46,7 @@ internal static class TrafficVerb
         });
     }
 
-    private static JsonObject Shape(HostTraffic item) => new()
+    private static JsonObject ToJson(HostTraffic item) => new()
     {
         ["host"] = JsonText.OrNull(item.Host),
         ["instance"] = JsonText.OrNull(item.Instance),

@@ -9,7 +9,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class UiVerb
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var port = new Option<int>("--port") { Description = "Port on this machine [default: any free port]", HelpName = "PORT" };
         port.Validators.Add(result =>
@@ -20,25 +20,25 @@ internal static class UiVerb
             }
         });
         var noBrowser = new Option<bool>("--no-browser") { Description = "Only print the address" };
-        return new Verb("ui", "Serve the dashboard until Ctrl-C and open it in the browser; works for remote contexts too", "pryvd ui", "pryvd --context prod ui") { port, noBrowser }.Does(kit, async call =>
+        return new Verb("ui", "Serve the dashboard until Ctrl-C and open it in the browser; works for remote contexts too", "pryvd ui", "pryvd --context prod ui") { port, noBrowser }.WithAction(globals, async call =>
         {
             await using var page = await OpenAsync(call.Daemon, call.Value(port));
-            var hasBrowser = !call.Value(noBrowser) && call.Terminal.OutIsTerminal && TryBrowse(page.FirstAddress);
+            var hasBrowser = !call.Value(noBrowser) && call.Terminal.OutIsTerminal && TryBrowse(page.OneTimeAddress);
             call.Terminal.Out.WriteLine($"{(hasBrowser ? "Your browser opens the" : "The")} dashboard{(call.Daemon.Host is { } host ? $" of {host}" : "")}: {page.Address}");
             Report.Note(call.Terminal, "anyone with this address has your permissions; Ctrl-C closes it.");
             await WaitAsync(call);
         });
     }
 
-    private static async Task<PagePort> OpenAsync(Connection daemon, int port)
+    private static async Task<DashboardProxy> OpenAsync(Connection daemon, int port)
     {
         try
         {
-            return await PagePort.OpenAsync(daemon.OpenAsync, port);
+            return await DashboardProxy.OpenAsync(daemon.OpenAsync, port);
         }
-        catch (Exception refused) when (refused is IOException or SocketException)
+        catch (Exception error) when (error is IOException or SocketException)
         {
-            throw CliException.Failed($"Cannot listen on port {port}: {refused.Message}", "omit --port to use any free port");
+            throw CliException.Failed($"Cannot listen on port {port}: {error.Message}", "omit --port to use any free port");
         }
     }
 
@@ -48,7 +48,7 @@ internal static class UiVerb
         var daemon = call.Daemon;
         while (!call.Stop.IsCancellationRequested)
         {
-            if (daemon.IsCut)
+            if (daemon.IsTunnelClosed)
             {
                 throw CliException.Failed("The ssh connection was closed.", "run the command again");
             }
@@ -70,10 +70,10 @@ internal static class UiVerb
     /// <summary>Opens the address in the user's default browser. Returns false if there is no program to do so.</summary>
     private static bool TryBrowse(string address)
     {
-        var program = BrowserCommand();
+        var opener = BrowserCommand();
         try
         {
-            using var browser = Process.Start(new ProcessStartInfo(program, [address]) { RedirectStandardOutput = true, RedirectStandardError = true });
+            using var browser = Process.Start(new ProcessStartInfo(opener, [address]) { RedirectStandardOutput = true, RedirectStandardError = true });
             return browser is not null;
         }
         catch (Win32Exception)

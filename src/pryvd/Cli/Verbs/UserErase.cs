@@ -10,13 +10,13 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class UserErase
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var (name, component, cause, yes) = (UserArguments.Name(), UserArguments.Component(), NodeOperation.Cause(), Flags.Yes());
         return new Verb(
             "erase", "Delete all data of a user, in instances and in backups, and report what was deleted, what remains in copies of whole instances, and until when. Safe to run again",
             "pryvd user erase ana", "pryvd user erase ana --yes -o json") { name, component, cause, yes }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new EraseUserRequest { Name = call.Value(name), Component = call.Value(component) ?? "", Cause = call.Value(cause) ?? "" };
             await Question.Confirm(call, call.Value(yes), $"All data of {request.Name} will be deleted permanently, and so will the backups of {request.Name}.");
@@ -47,14 +47,14 @@ internal static class UserErase
         call.Output.Print(new JsonObject(), table, "there was nothing to delete.");
         if (remains.Count > 0)
         {
-            var left = new TextTable("REMAINS UNTIL", "WHAT");
-            remains.ForEach(item => left.Row(item.Ms == 0 ? "no set time" : call.Output.Time(item.Ms), item.What));
+            var remainsTable = new TextTable("REMAINS UNTIL", "WHAT");
+            remains.ForEach(item => remainsTable.Row(item.Ms == 0 ? "no set time" : call.Output.Time(item.Ms), item.What));
             call.Terminal.Out.WriteLine();
-            call.Output.Print(new JsonObject(), left, "");
-            call.Terminal.Out.WriteLine($"\nIf one of these copies comes back before that, the data of {Visible.Of(user)} is deleted from it before the instance serves. 'pryvd backup forget' deletes backups earlier. A folder with former data may have what its instance has lost; if it has all, 'pryvd data delete' removes it.");
+            call.Output.Print(new JsonObject(), remainsTable, "");
+            call.Terminal.Out.WriteLine($"\nIf one of these copies comes back before that, the data of {Visible.Sanitize(user)} is deleted from it before the instance serves. 'pryvd backup forget' deletes backups earlier. A folder with former data may have what its instance has lost; if it has all, 'pryvd data delete' removes it.");
         }
     }
 
     private static List<(long Ms, string What)> Read(Job job, string list) =>
-        [.. (job.Values.TryGetValue(list, out var text) ? text : "").Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split(' ', 2)).Select(parts => (long.Parse(parts[0], CultureInfo.InvariantCulture), parts[1]))];
+        [.. (job.Values.TryGetValue(list, out var text) ? text : "").Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split(' ', 2)).Select(fields => (long.Parse(fields[0], CultureInfo.InvariantCulture), fields[1]))];
 }

@@ -14,12 +14,12 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class UserExport
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var (name, component) = (UserArguments.Name(), UserArguments.Component());
         var to = new Option<string>("--to") { Description = "File to create", HelpName = "FILE", Required = true };
         return new Verb("export", "Write all data of a user to a file, using the component's 'export' hook. Requires root", "pryvd user export ana --to ana.data") { name, component, to }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var file = Path.GetFullPath(call.Value(to)!);
             if (Path.Exists(file))
@@ -34,35 +34,35 @@ internal static class UserExport
                 throw CliException.Failed($"{home.User.Instance}, which has the data, is not assigned to a node.", $"'pryvd component explain {home.User.Instance}' says why");
             }
 
-            var size = await TakeAsync(call, home, file);
-            call.Output.Print(new JsonObject { ["user"] = home.User.Name, ["instance"] = home.User.Instance, ["file"] = file, ["bytes"] = size }, $"All data of {Visible.Of(home.User.Name)} is in {Visible.Of(file)} ({Quantities.Show(size)}).");
+            var size = await DownloadAsync(call, home, file);
+            call.Output.Print(new JsonObject { ["user"] = home.User.Name, ["instance"] = home.User.Instance, ["file"] = file, ["bytes"] = size }, $"All data of {Visible.Sanitize(home.User.Name)} is in {Visible.Sanitize(file)} ({Quantities.FormatApproximateSize(size)}).");
         });
     }
 
     /// <summary>Downloads into a temporary file that only the owner can read, and renames the file when it is complete.</summary>
-    private static async Task<long> TakeAsync(Call call, UserHome home, string file)
+    private static async Task<long> DownloadAsync(Call call, UserHome home, string file)
     {
-        var part = $"{file}.part";
-        File.Delete(part);
+        var partialFile = $"{file}.part";
+        File.Delete(partialFile);
         try
         {
             long size;
-            await using (var into = new FileStream(part, ClosedFile.ToWrite(FileMode.CreateNew)))
+            await using (var into = new FileStream(partialFile, PrivateFile.WriteOptions(FileMode.CreateNew)))
             {
-                using var stream = call.Daemon.Streams.Join(call.StreamOptions(call.GivenTimeout));
-                var opening = new StreamOpening { Node = home.Node, What = Operations.UserMove.Given, Job = Random.Shared.NextInt64(), Replica = $"{home.User.Component}/{UserName.KeyOf(home.User.Name)}" };
+                using var stream = call.Daemon.Streams.Join(call.StreamOptions(call.ExplicitTimeout));
+                var opening = new StreamOpening { Node = home.Node, What = Operations.UserMove.ExportStream, Job = Random.Shared.NextInt64(), Replica = $"{home.User.Component}/{UserName.KeyOf(home.User.Name)}" };
                 await stream.RequestStream.WriteAsync(new StreamPiece { Opening = opening }, call.Stop);
                 await stream.RequestStream.CompleteAsync();
                 await ReceiveAsync(stream.ResponseStream, into, call.Stop);
                 size = into.Length;
             }
 
-            File.Move(part, file);
+            File.Move(partialFile, file);
             return size;
         }
         finally
         {
-            File.Delete(part);
+            File.Delete(partialFile);
         }
     }
 

@@ -12,7 +12,7 @@ internal static class UserList
     private const int DefaultLimit = 1_000;
     private const int PageSize = 10_000;
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var component = UserArguments.Component();
         component.Description = "Only users of this component [default: all]";
@@ -30,20 +30,20 @@ internal static class UserList
         return new Verb(
             "list", "List users and the instances that have their data, as this node knows them; no leader is needed",
             "pryvd user list --prefix ana", "pryvd user list --instance core/1 --limit 0", "pryvd user list --counts") { component, instance, prefix, limit, counts }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new ListUsersRequest { Component = call.Value(component) ?? "", Instance = call.Value(instance) ?? "", Prefix = call.Value(prefix) ?? "" };
             if (call.Value(counts))
             {
-                await Counts(call, request);
+                await PrintCounts(call, request);
                 return;
             }
 
-            await All(call, request, call.Value(limit) == 0 ? int.MaxValue : call.Value(limit));
+            await PrintUsers(call, request, call.Value(limit) == 0 ? int.MaxValue : call.Value(limit));
         });
     }
 
-    public static JsonObject Shape(User user) => new()
+    public static JsonObject ToJson(User user) => new()
     {
         ["name"] = user.Name,
         ["component"] = user.Component,
@@ -52,7 +52,7 @@ internal static class UserList
         ["changed_index"] = user.ChangedIndex,
     };
 
-    private static async Task All(Call call, ListUsersRequest request, int limit)
+    private static async Task PrintUsers(Call call, ListUsersRequest request, int limit)
     {
         var users = new List<User>();
         var reply = new ListUsersReply();
@@ -67,20 +67,20 @@ internal static class UserList
 
         var table = new TextTable("USER", "INSTANCE", "DATACENTER");
         users.ForEach(user => table.Row(user.Name, user.Instance, user.Datacenter));
-        call.Output.Print(new JsonObject { ["users"] = JsonText.Array(users, Shape), ["info"] = Shapes.Info(reply.Info), ["more"] = reply.NextPageToken.Length > 0 }, table, "there are no such users; 'pryvd user add' adds some.");
+        call.Output.Print(new JsonObject { ["users"] = JsonText.Array(users, ToJson), ["info"] = JsonViews.Info(reply.Info), ["more"] = reply.NextPageToken.Length > 0 }, table, "there are no such users; 'pryvd user add' adds some.");
         if (reply.NextPageToken.Length > 0 && !call.Output.IsJson)
         {
             Report.Note(call.Terminal, $"only the first {users.Count} users are shown; filter with --prefix or --instance, or list all with --limit 0.");
         }
     }
 
-    private static async Task Counts(Call call, ListUsersRequest request)
+    private static async Task PrintCounts(Call call, ListUsersRequest request)
     {
         request.PageSize = 1;
         var reply = await call.Read(options => call.Daemon.Users.ListUsersAsync(request, options));
         var table = new TextTable("INSTANCE", "USERS");
         reply.Counts.ToList().ForEach(count => table.Row(count.Instance, $"{count.Users}"));
-        var json = new JsonObject { ["instances"] = JsonText.Array(reply.Counts, count => new JsonObject { ["instance"] = count.Instance, ["users"] = count.Users }), ["info"] = Shapes.Info(reply.Info) };
+        var json = new JsonObject { ["instances"] = JsonText.Array(reply.Counts, count => new JsonObject { ["instance"] = count.Instance, ["users"] = count.Users }), ["info"] = JsonViews.Info(reply.Info) };
         call.Output.Print(json, table, "no instance has users.");
     }
 }

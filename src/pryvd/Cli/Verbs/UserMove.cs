@@ -9,9 +9,9 @@ namespace Pryvd.Cli.Verbs;
 internal static class UserMove
 {
     /// <summary>The job step at which the user has the new home and only the old copy remains to be deleted.</summary>
-    private const string AtHome = "keep";
+    private const string MovedStep = "keep";
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var (name, component, cause) = (UserArguments.Name(), UserArguments.Component(), NodeOperation.Cause());
         var to = new Option<string>("--to") { Description = "The instance that gets the data [default: the healthy one with the fewest users]", HelpName = "INSTANCE" };
@@ -22,17 +22,17 @@ internal static class UserMove
         return new Verb(
             "move", "Move a user's data to another instance while the user keeps working. Until the user has the new home, a failure or 'job cancel' changes nothing",
             "pryvd user move ana --to core/2", "pryvd user move ana --keep 1h --detach") { name, component, to, keep, frozen, mayLeave, cause, detach }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new MoveUserRequest { Name = call.Value(name), Component = call.Value(component) ?? "", To = call.Value(to) ?? "", MayLeave = call.Value(mayLeave), Cause = call.Value(cause) ?? "" };
-            if (call.Value(keep) is { } kept)
+            if (call.Value(keep) is { } retention)
             {
-                request.KeepMs = (long)kept.TotalMilliseconds;
+                request.KeepMs = (long)retention.TotalMilliseconds;
             }
 
-            if (call.Value(frozen) is { } longest)
+            if (call.Value(frozen) is { } maxFrozen)
             {
-                request.FrozenMs = (long)longest.TotalMilliseconds;
+                request.FrozenMs = (long)maxFrozen.TotalMilliseconds;
             }
 
             var reply = await call.Write(request, options => call.Daemon.Users.MoveUserAsync(request, options));
@@ -42,13 +42,13 @@ internal static class UserMove
 
     private static async Task<int> Follow(Call call, MoveUserRequest request, WriteReply reply, bool isDetached)
     {
-        var user = Visible.Of(request.Name);
+        var user = Visible.Sanitize(request.Name);
         if (reply.Versions.Count > 0)
         {
-            return await JobStart.FollowAsync(call, reply, isDetached, $"moves {user}", until: AtHome);
+            return await JobStart.FollowAsync(call, reply, isDetached, $"moves {user}", until: MovedStep);
         }
 
-        var json = Shapes.Write(reply);
+        var json = JsonViews.Write(reply);
         json["job"] = null;
         call.Output.Print(json, $"{user} already lives there.");
         return ExitCode.Done;

@@ -8,8 +8,8 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class UserPlan
 {
-    public static Verb Create(Kit kit) =>
-        new Verb("plan", "Show from which instances users would be moved automatically because their node is short of resources, and why", "pryvd user plan").Does(kit, async call =>
+    public static Verb Create(GlobalOptions globals) =>
+        new Verb("plan", "Show from which instances users would be moved automatically because their node is short of resources, and why", "pryvd user plan").WithAction(globals, async call =>
         {
             var reply = await call.Read(options => call.Daemon.Users.PlanUserMovesAsync(new PlanUserMovesRequest(), options));
             var table = new TextTable("FROM", "TO", "WHY");

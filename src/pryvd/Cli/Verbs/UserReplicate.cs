@@ -7,7 +7,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class UserReplicate
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var name = UserArguments.Name();
         var to = new Option<string>("--to") { Description = "The instance that keeps the copy", HelpName = "INSTANCE", Required = true };
@@ -16,12 +16,12 @@ internal static class UserReplicate
         return new Verb(
             "replicate", "Keep a read-only copy of a user's data in another instance; it is updated within seconds",
             "pryvd user replicate ana --to core/3", "pryvd user replicate ana --to core/3 --part events", "pryvd user replicate ana --to core/3 --end") { name, to, part, end }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new ReplicateUserRequest { Name = call.Value(name), To = call.Value(to)!, Part = call.Value(part) ?? "", Ends = call.Value(end) };
             var reply = await call.Write(request, options => call.Daemon.Users.ReplicateUserAsync(request, options));
-            var user = Visible.Of(request.Name);
-            call.Output.Print(Shapes.Write(reply), request.Ends ? $"the copy of {user} in {request.To} is being deleted." : $"{request.To} keeps a copy of {user}; 'pryvd user show {user}' lists all copies.");
+            var user = Visible.Sanitize(request.Name);
+            call.Output.Print(JsonViews.Write(reply), request.Ends ? $"the copy of {user} in {request.To} is being deleted." : $"{request.To} keeps a copy of {user}; 'pryvd user show {user}' lists all copies.");
         });
     }
 }

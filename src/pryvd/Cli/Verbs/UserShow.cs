@@ -7,11 +7,11 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class UserShow
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var (name, component) = (UserArguments.Name(), UserArguments.Component());
         component.Description = "Only this component [default: all]";
-        return new Verb("show", "Show which instance has a user's data, as this node knows it; no leader is needed", "pryvd user show ana@example.com") { name, component }.Does(kit, async call =>
+        return new Verb("show", "Show which instance has a user's data, as this node knows it; no leader is needed", "pryvd user show ana@example.com") { name, component }.WithAction(globals, async call =>
         {
             var reply = await call.Read(options => call.Daemon.Users.GetUserAsync(new GetUserRequest { Name = call.Value(name), Component = call.Value(component) ?? "" }, options));
             var table = new TextTable("USER", "INSTANCE", "NODE", "ADDRESS", "PORTS", "HEALTHY", "JOB", "COPY OF");
@@ -21,7 +21,7 @@ internal static class UserShow
                 home.Replicas.ToList().ForEach(copy => table.Row([.. Cells(copy), "", copy.Part.Length > 0 ? copy.Part : "all"]));
             }
 
-            call.Output.Print(new JsonObject { ["homes"] = JsonText.Array(reply.Homes, Shape), ["info"] = Shapes.Info(reply.Info) }, table, "");
+            call.Output.Print(new JsonObject { ["homes"] = JsonText.Array(reply.Homes, ToJson), ["info"] = JsonViews.Info(reply.Info) }, table, "");
         });
     }
 
@@ -29,16 +29,16 @@ internal static class UserShow
 
     private static string Ports(UserHome home) => string.Join(",", home.Ports.OrderBy(port => port.Key, StringComparer.Ordinal).Select(port => $"{port.Key}={port.Value}"));
 
-    private static JsonObject Shape(UserHome home)
+    private static JsonObject ToJson(UserHome home)
     {
-        var json = UserList.Shape(home.User);
+        var json = UserList.ToJson(home.User);
         json["node"] = JsonText.OrNull(home.Node);
         json["address"] = JsonText.OrNull(home.Address);
         json["ports"] = new JsonObject(home.Ports.OrderBy(port => port.Key, StringComparer.Ordinal).Select(port => KeyValuePair.Create(port.Key, (JsonNode?)port.Value)));
         json["healthy"] = home.Healthy;
         json["generation"] = home.Generation;
         json["job"] = home.Job == 0 ? null : home.Job;
-        json["replicas"] = JsonText.Array(home.Replicas, Shape);
+        json["replicas"] = JsonText.Array(home.Replicas, ToJson);
         json["part"] = JsonText.OrNull(home.Part);
         return json;
     }

@@ -7,13 +7,13 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class VarDelete
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var key = new Argument<string>("KEY") { Description = "The variable" };
         var scope = Flags.Scope();
         var ifVersion = Flags.IfVersion();
         return new Verb("delete", "Delete a variable; its history stays", "pryvd var delete smtp_host", "pryvd var delete --scope node/n1 rack --if-version 2")
-        { key, scope, ifVersion }.Does(kit, async call =>
+        { key, scope, ifVersion }.WithAction(globals, async call =>
         {
             var request = new DeleteVarRequest { Key = call.Value(key), Scope = call.Value(scope) ?? ScopeText.Default };
             if (call.Value(ifVersion) is { } version)
@@ -22,8 +22,8 @@ internal static class VarDelete
             }
 
             var reply = await call.Write(request, options => call.Daemon.Vars.DeleteVarAsync(request, options));
-            call.Output.Print(Shapes.Write(reply), $"{Visible.Of(request.Key)} is deleted from {request.Scope}.");
-            VarSet.Note(call, reply.Notes);
+            call.Output.Print(JsonViews.Write(reply), $"{Visible.Sanitize(request.Key)} is deleted from {request.Scope}.");
+            VarSet.PrintNotes(call, reply.Notes);
         });
     }
 }

@@ -7,7 +7,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class VarExport
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var scope = Flags.Scope("--scope", "Only this scope [default: all]");
         var reveal = Flags.Reveal();
@@ -15,7 +15,7 @@ internal static class VarExport
         return new Verb(
             "export", "Print variables as YAML for 'var import' and other tools; the values of secrets are omitted unless --reveal is given",
             "pryvd var export > vars.yaml", "pryvd var export --reveal > secret-vars.yaml") { scope, reveal, stale }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new ListVarsRequest { Scope = call.Value(scope) ?? "", Reveal = call.Value(reveal), Mode = call.Mode(stale) };
             var reply = await Pages.All(call, request);

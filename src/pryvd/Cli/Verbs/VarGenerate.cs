@@ -16,7 +16,7 @@ internal static class VarGenerate
 {
     private const int RandomBytes = 32;
 
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var keys = new Argument<string[]>("KEY") { Description = "Variable to generate. An existing one keeps its value", Arity = ArgumentArity.OneOrMore };
         var scope = Flags.Scope();
@@ -29,11 +29,11 @@ internal static class VarGenerate
         return new Verb(
             "generate", "Generate random secrets: 32 random bytes as URL-safe base64, sealed as with 'set --secret'",
             "pryvd var generate db.password session_key", "pryvd var generate db.pem --certificate db") { keys, scope, name }
-        .Does(kit, async call => await Generate(
+        .WithAction(globals, async call => await Generate(
             call,
             call.Value(scope) ?? ScopeText.Default,
             [.. call.Value(keys)!.Distinct(StringComparer.Ordinal)],
-            call.Value(name) is { } host ? () => VarText.Quote(SharedCertificate.Create(host, kit.Terminal.Clock.GetUtcNow())) : Secret));
+            call.Value(name) is { } host ? () => VarText.Quote(SharedCertificate.Create(host, globals.Terminal.Clock.GetUtcNow())) : RandomSecret));
     }
 
     private static void CheckName(OptionResult result)
@@ -44,31 +44,31 @@ internal static class VarGenerate
         }
     }
 
-    /// <param name="make">Creates a new value, as JSON.</param>
-    private static async Task Generate(Call call, string scope, IReadOnlyList<string> keys, Func<string> make)
+    /// <param name="createValue">Creates a new value, as JSON.</param>
+    private static async Task Generate(Call call, string scope, IReadOnlyList<string> keys, Func<string> createValue)
     {
-        var there = new HashSet<string>(StringComparer.Ordinal);
+        var existing = new HashSet<string>(StringComparer.Ordinal);
         foreach (var key in keys)
         {
             var found = await call.Read(options => call.Daemon.Vars.ListVarsAsync(new ListVarsRequest { Scope = scope, Prefix = key, PageSize = 1 }, options));
-            there.UnionWith(found.Vars.Select(var => var.Key));
+            existing.UnionWith(found.Vars.Select(var => var.Key));
         }
 
-        var missing = keys.Where(key => !there.Contains(key)).ToList();
+        var missing = keys.Where(key => !existing.Contains(key)).ToList();
         if (missing.Count > 0)
         {
             // IfVersion = 0 ensures that a value set concurrently is never overwritten.
-            await VarSet.Send(call, new SetVarsRequest { Scope = scope, Vars = { missing.Select(key => new VarAssignment { Key = key, Json = make(), Secret = true, IfVersion = 0 }) } });
+            await VarSet.Send(call, new SetVarsRequest { Scope = scope, Vars = { missing.Select(key => new VarAssignment { Key = key, Json = createValue(), Secret = true, IfVersion = 0 }) } });
         }
 
         var json = new JsonObject { ["vars"] = JsonText.Array(keys, key => new JsonObject { ["key"] = key, ["scope"] = scope, ["generated"] = missing.Contains(key) }) };
-        call.Output.Print(json, [.. keys.Select(key => $"{Visible.Of(key)} {(missing.Contains(key) ? "has a new random value" : "is already set and keeps its value")} in {scope}.")]);
+        call.Output.Print(json, [.. keys.Select(key => $"{Visible.Sanitize(key)} {(missing.Contains(key) ? "has a new random value" : "is already set and keeps its value")} in {scope}.")]);
     }
 
     /// <summary>
     /// Returns a random JSON string. It starts with a letter or digit, so that no program mistakes it for an option.
     /// </summary>
-    private static string Secret()
+    private static string RandomSecret()
     {
         while (true)
         {

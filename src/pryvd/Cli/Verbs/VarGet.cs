@@ -7,7 +7,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class VarGet
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var key = new Argument<string>("KEY") { Description = "The variable" };
         var scope = Flags.Scope();
@@ -16,7 +16,7 @@ internal static class VarGet
         return new Verb(
             "get", "Print the value of one variable: strings without quotes, anything else as JSON",
             "pryvd var get smtp_host", "pryvd var get --scope node/n1 rack -o json", "pryvd var get api_key --reveal") { key, scope, reveal, stale }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new GetVarRequest
             {
@@ -26,8 +26,8 @@ internal static class VarGet
                 Mode = call.Mode(stale),
             };
             var reply = await call.Read(options => call.Daemon.Vars.GetVarAsync(request, options));
-            var json = Shapes.Var(reply.Var);
-            json["info"] = Shapes.Info(reply.Info);
+            var json = JsonViews.Var(reply.Var);
+            json["info"] = JsonViews.Info(reply.Info);
             call.Output.Print(json, JsonText.Bare(reply.Var.Json));
             call.Output.Age(reply.Info);
         });

@@ -9,24 +9,24 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class VarHistory
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var key = new Argument<string>("KEY") { Description = "The variable" };
         var scope = Flags.Scope();
         var stale = Flags.Stale();
         return new Verb("history", "Show the versions of a variable, newest first, and who set them", "pryvd var history smtp_host") { key, scope, stale }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new GetVarHistoryRequest { Key = call.Value(key), Scope = call.Value(scope) ?? ScopeText.Default, Mode = call.Mode(stale) };
             var reply = await call.Read(options => call.Daemon.Vars.GetVarHistoryAsync(request, options));
             var table = new TextTable("VERSION", "VALUE", "CHANGED", "BY");
             foreach (var version in reply.Versions)
             {
-                var value = version.Deleted ? "(deleted)" : Lines.Value(version.Var.Json, call.Output.IsWhole);
-                table.Row($"{version.Var.Version}", value, call.Output.Time(version.Var.TimeMs), Lines.Person(version.Var.Actor));
+                var value = version.Deleted ? "(deleted)" : Lines.Value(version.Var.Json, call.Output.IsUntruncated);
+                table.Row($"{version.Var.Version}", value, call.Output.Time(version.Var.TimeMs), Lines.ActorName(version.Var.Actor));
             }
 
-            var json = new JsonObject { ["versions"] = JsonText.Array(reply.Versions, Shape), ["info"] = Shapes.Info(reply.Info), ["left_out"] = reply.LeftOut };
+            var json = new JsonObject { ["versions"] = JsonText.Array(reply.Versions, ToJson), ["info"] = JsonViews.Info(reply.Info), ["left_out"] = reply.LeftOut };
             call.Output.Print(json, table, "this variable has no stored versions.");
             if (reply.LeftOut > 0)
             {
@@ -37,9 +37,9 @@ internal static class VarHistory
         });
     }
 
-    private static JsonObject Shape(VarVersion version)
+    private static JsonObject ToJson(VarVersion version)
     {
-        var json = Shapes.Var(version.Var);
+        var json = JsonViews.Var(version.Var);
         json["deleted"] = version.Deleted;
         return json;
     }

@@ -10,12 +10,12 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class VarImport
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var file = new Argument<string>("FILE") { Description = "YAML: scope, then key, then value, as 'var export' prints it; - for standard input. A secret is tagged !secret" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Only say what would be set" };
         return new Verb("import", $"Set all variables of a file: atomically for up to {VarFile.MaxVarsInRequest}, otherwise in several steps", "pryvd var import vars.yaml --dry-run", "pryvd var import - < vars.yaml")
-        { file, dryRun }.Does(kit, async call =>
+        { file, dryRun }.WithAction(globals, async call =>
         {
             var assignments = VarFile.Read(await Text(call, call.Value(file)));
             if (call.Value(dryRun))
@@ -24,8 +24,8 @@ internal static class VarImport
                 return;
             }
 
-            var (reply, requests) = await new VarImporting(call).RunAsync(assignments);
-            var json = Shapes.Write(reply);
+            var (reply, requests) = await new VarBatchWriter(call).RunAsync(assignments);
+            var json = JsonViews.Write(reply);
             (json["count"], json["requests"]) = (assignments.Count, requests);
             call.Output.Print(json, $"{assignments.Count} variables are set{(requests > 1 ? $", in {requests} steps" : "")}.");
         });
@@ -40,13 +40,13 @@ internal static class VarImport
         var table = new TextTable("SCOPE", "KEY", "VALUE");
         foreach (var assignment in assignments)
         {
-            table.Row(assignment.Scope, assignment.Key, assignment.Secret ? VarFile.Mask : Lines.Value(assignment.Json, call.Output.IsWhole));
+            table.Row(assignment.Scope, assignment.Key, assignment.Secret ? VarFile.Mask : Lines.Value(assignment.Json, call.Output.IsUntruncated));
         }
 
-        call.Output.Print(new JsonObject { ["would_set"] = JsonText.Array(assignments, Shape) }, table, "the file sets nothing.");
+        call.Output.Print(new JsonObject { ["would_set"] = JsonText.Array(assignments, ToJson) }, table, "the file sets nothing.");
     }
 
-    private static JsonObject Shape(VarAssignment assignment) => new()
+    private static JsonObject ToJson(VarAssignment assignment) => new()
     {
         ["key"] = assignment.Key,
         ["value"] = assignment.Secret ? VarFile.Mask : JsonText.Value(assignment.Json),

@@ -9,14 +9,14 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class VarList
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var scope = Flags.Scope("--scope", "Only this scope [default: all]");
         var prefix = new Option<string>("--prefix") { Description = "Only keys that start with this text", HelpName = "TEXT" };
         var reveal = Flags.Reveal();
         var stale = Flags.Stale();
         return new Verb("list", "List variables", "pryvd var list", "pryvd var list --scope group/eu --prefix smtp_") { scope, prefix, reveal, stale }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new ListVarsRequest
             {
@@ -26,7 +26,7 @@ internal static class VarList
                 Mode = call.Mode(stale),
             };
             var reply = await Pages.All(call, request);
-            var json = new JsonObject { ["vars"] = JsonText.Array(reply.Vars, Shapes.Var), ["info"] = Shapes.Info(reply.Info) };
+            var json = new JsonObject { ["vars"] = JsonText.Array(reply.Vars, JsonViews.Var), ["info"] = JsonViews.Info(reply.Info) };
             call.Output.Print(json, Table(call, reply.Vars), "there are no variables here.");
             call.Output.Age(reply.Info);
         });
@@ -37,7 +37,7 @@ internal static class VarList
         var table = new TextTable("SCOPE", "KEY", "VALUE", "VERSION", "CHANGED", "BY");
         foreach (var var in vars)
         {
-            table.Row(var.Scope, var.Key, Lines.Value(var.Json, call.Output.IsWhole), $"{var.Version}", call.Output.Time(var.TimeMs), Lines.Person(var.Actor));
+            table.Row(var.Scope, var.Key, Lines.Value(var.Json, call.Output.IsUntruncated), $"{var.Version}", call.Output.Time(var.TimeMs), Lines.ActorName(var.Actor));
         }
 
         return table;

@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class VarResolve
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var node = new Option<string>("--node") { Description = "Node to resolve the variables for", HelpName = "N", Required = true };
         var component = new Option<string>("--component") { Description = "Component on that node to resolve them for", HelpName = "C" };
@@ -17,7 +17,7 @@ internal static class VarResolve
         return new Verb(
             "resolve", "Show the values that a component on a node sees, and which values they override (component > node > group > cluster)",
             "pryvd var resolve --node n1", "pryvd var resolve --node n1 --component core -o json") { node, component, reveal, stale }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new ResolveVarsRequest
             {
@@ -30,19 +30,19 @@ internal static class VarResolve
             var table = new TextTable("KEY", "VALUE", "FROM", "HIDES");
             foreach (var (var, hidden) in reply.Vars.Select(resolved => (resolved.Var, resolved.Hidden)))
             {
-                table.Row(var.Key, Lines.Value(var.Json, call.Output.IsWhole), var.Scope, string.Join(", ", hidden.Select(other => $"{Lines.Value(other.Json, call.Output.IsWhole)} ({other.Scope})")));
+                table.Row(var.Key, Lines.Value(var.Json, call.Output.IsUntruncated), var.Scope, string.Join(", ", hidden.Select(other => $"{Lines.Value(other.Json, call.Output.IsUntruncated)} ({other.Scope})")));
             }
 
-            var json = new JsonObject { ["vars"] = JsonText.Array(reply.Vars, Shape), ["info"] = Shapes.Info(reply.Info) };
+            var json = new JsonObject { ["vars"] = JsonText.Array(reply.Vars, ToJson), ["info"] = JsonViews.Info(reply.Info) };
             call.Output.Print(json, table, "no variables apply.");
             call.Output.Age(reply.Info);
         });
     }
 
-    private static JsonObject Shape(ResolvedVar resolved)
+    private static JsonObject ToJson(ResolvedVar resolved)
     {
-        var json = Shapes.Var(resolved.Var);
-        json["hidden"] = JsonText.Array(resolved.Hidden, Shapes.Var);
+        var json = JsonViews.Var(resolved.Var);
+        json["hidden"] = JsonText.Array(resolved.Hidden, JsonViews.Var);
         return json;
     }
 }

@@ -9,7 +9,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class VarRollback
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var key = new Argument<string>("KEY") { Description = "The variable" };
         var scope = Flags.Scope();
@@ -18,7 +18,7 @@ internal static class VarRollback
         return new Verb(
             "rollback", "Restore a previous value of a variable as a new version, even after it was deleted",
             "pryvd var rollback smtp_host", "pryvd var rollback --scope node/n1 rack --to 2") { key, scope, to, ifVersion }
-        .Does(kit, async call =>
+        .WithAction(globals, async call =>
         {
             var request = new RollbackVarRequest { Key = call.Value(key), Scope = call.Value(scope) ?? ScopeText.Default, Version = call.Value(to) ?? 0 };
             if (call.Value(ifVersion) is { } version)
@@ -28,8 +28,8 @@ internal static class VarRollback
 
             var reply = await call.Write(request, options => call.Daemon.Vars.RollbackVarAsync(request, options));
             var json = new JsonObject { ["index"] = reply.Index, ["key"] = request.Key, ["scope"] = request.Scope, ["version"] = reply.Version, ["former"] = reply.Former };
-            call.Output.Print(json, $"{Visible.Of(request.Key)} has the value of version {reply.Former} again in {request.Scope}, as version {reply.Version}.");
-            VarSet.Note(call, reply.Notes);
+            call.Output.Print(json, $"{Visible.Sanitize(request.Key)} has the value of version {reply.Former} again in {request.Scope}, as version {reply.Version}.");
+            VarSet.PrintNotes(call, reply.Notes);
         });
     }
 }

@@ -9,7 +9,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class VarSet
 {
-    public static Verb Create(Kit kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var pairs = new Argument<string[]>("KEY=VALUE")
         {
@@ -40,9 +40,9 @@ internal static class VarSet
                 result.AddError("--secret and --plain cannot be combined.");
             }
 
-            if (result.GetValue(scope) is { } given && given.StartsWith("node/", StringComparison.Ordinal) && given.Any(char.IsAsciiLetterUpper))
+            if (result.GetValue(scope) is { } scopeText && scopeText.StartsWith("node/", StringComparison.Ordinal) && scopeText.Any(char.IsAsciiLetterUpper))
             {
-                result.AddError($"Node names are lowercase; use --scope {given.ToLowerInvariant()}");
+                result.AddError($"Node names are lowercase; use --scope {scopeText.ToLowerInvariant()}");
             }
 
             if (result.GetResult(ifVersion) is not null && result.GetResult(pairs) is { Tokens.Count: > 1 })
@@ -50,15 +50,15 @@ internal static class VarSet
                 result.AddError("--if-version applies to a single variable; give one KEY=VALUE.");
             }
         });
-        return verb.Does(kit, async call =>
+        return verb.WithAction(globals, async call =>
         {
-            var reading = (call.Value(text), call.Value(json)) switch
+            var format = (call.Value(text), call.Value(json)) switch
             {
-                (true, _) => VarText.Reading.Text,
-                (_, true) => VarText.Reading.Json,
-                _ => VarText.Reading.Guess,
+                (true, _) => VarText.ValueMode.Text,
+                (_, true) => VarText.ValueMode.Json,
+                _ => VarText.ValueMode.Guess,
             };
-            var assignments = await VarText.Read(call.Value(pairs), reading, call.Terminal, call.Stop);
+            var assignments = await VarText.Read(call.Value(pairs), format, call.Terminal, call.Stop);
             await Set(call, call.Value(scope) ?? ScopeText.Default, assignments, call.Value(secret), call.Value(plain), call.Value(ifVersion));
         });
     }
@@ -85,12 +85,12 @@ internal static class VarSet
     private static void Print(Call call, SetVarsRequest request, WriteReply reply)
     {
         var versions = request.Vars.Zip(reply.Versions, (var, version) => (var.Key, Version: version)).ToList();
-        var json = Shapes.Write(reply);
+        var json = JsonViews.Write(reply);
         json["vars"] = JsonText.Array(versions, set => new JsonObject { ["key"] = set.Key, ["scope"] = request.Scope, ["version"] = set.Version });
-        call.Output.Print(json, [.. versions.Select(set => $"{Visible.Of(set.Key)} is set in {request.Scope}, version {set.Version}.")]);
-        Note(call, reply.Notes);
+        call.Output.Print(json, [.. versions.Select(set => $"{Visible.Sanitize(set.Key)} is set in {request.Scope}, version {set.Version}.")]);
+        PrintNotes(call, reply.Notes);
     }
 
     /// <summary>Prints the notes that the daemon returned for a write.</summary>
-    public static void Note(Call call, IEnumerable<string> notes) => notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
+    public static void PrintNotes(Call call, IEnumerable<string> notes) => notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
 }

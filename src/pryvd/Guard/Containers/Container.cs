@@ -10,8 +10,8 @@ namespace Pryvd.Guard.Containers;
 /// <param name="network">Name of the instance's network, or empty if it has none.</param>
 internal sealed class Container(Engine engine, string name, string guard = "", string network = "")
 {
-    private const int MostTries = 10;
-    private const int PauseMs = 100;
+    private const int MaxAttempts = 10;
+    private const int RetryDelayMs = 100;
 
     private ContainerVolumes? _volumes;
 
@@ -28,25 +28,25 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     public string Path => $"/containers/{_id ?? name}";
 
     /// <summary>Creates and starts the container, after removing any container that an earlier run left under its name.</summary>
-    /// <param name="mark">NAME=VALUE that marks all processes of the run.</param>
+    /// <param name="marker">NAME=VALUE that marks all processes of the run.</param>
     /// <param name="isWanted">Whether the run may still start. The engine may take longer than the lease lasts.</param>
     /// <returns>The pid of the main process, or 0 if it has already exited.</returns>
     /// <exception cref="EngineException">The container was not started.</exception>
-    /// <exception cref="EngineSilenceException">The container may be running, or may still start.</exception>
-    public int Start(GuardContainerOrder order, string mark, Func<bool> isWanted)
+    /// <exception cref="EngineUnresponsiveException">The container may be running, or may still start.</exception>
+    public int Start(GuardContainerOrder request, string marker, Func<bool> isWanted)
     {
         var shared = network.Length > 0 ? new InstanceNetwork(engine, network, guard) : null;
-        shared?.Enter();
+        shared?.BeginJoin();
         try
         {
-            MakeRoom(ContainerOrders.InstanceOf(order));
-            Volumes.Make(order.Volumes);
-            _id = engine.Post($"/containers/create?name={name}", ContainerOrders.Json(order, guard, mark, shared, network, name)).GetProperty("Id").GetString();
-            return isWanted() ? Begin() : throw new EngineException("It was stopped, or its lease expired, before the container engine could start it.");
+            RemovePrevious(ContainerRequests.InstanceOf(request));
+            Volumes.Create(request.Volumes);
+            _id = engine.Post($"/containers/create?name={name}", ContainerRequests.Json(request, guard, marker, shared, network, name)).GetProperty("Id").GetString();
+            return isWanted() ? StartCreated() : throw new EngineException("It was stopped, or its lease expired, before the container engine could start it.");
         }
         finally
         {
-            shared?.Entered();
+            shared?.EndJoin();
         }
     }
 
@@ -59,7 +59,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
             return null;
         }
 
-        var state = ContainerState.Of(found);
+        var state = ContainerState.Parse(found);
         _id ??= state.Guard == guard ? state.Id : null;
         return state;
     }
@@ -108,10 +108,10 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
                 // The container was removed concurrently.
                 return;
             }
-            catch (EngineException) when (tries < MostTries)
+            catch (EngineException) when (tries < MaxAttempts)
             {
                 // podman rejects the removal while the container is exiting on its own.
-                _ = Sys.Poll([], 0, PauseMs);
+                _ = Sys.Poll([], 0, RetryDelayMs);
             }
         }
     }
@@ -119,13 +119,13 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     /// <summary>Removes the instance's network if no container uses it any more.</summary>
     public void LeaveNetwork() => new InstanceNetwork(engine, network, guard).Remove();
 
-    private int Begin()
+    private int StartCreated()
     {
         try
         {
             engine.Post($"{Path}/start");
         }
-        catch (EngineException) when (Read() is { IsOver: true })
+        catch (EngineException) when (Read() is { HasExited: true })
         {
             // podman reports an error if the program exits while podman is still starting it.
         }
@@ -133,11 +133,11 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
         return Read()?.Pid ?? 0;
     }
 
-    private void MakeRoom(string instance)
+    private void RemovePrevious(string instance)
     {
-        if (Read() is { } former && (former.Guard != guard || (former.Instance is { } other && other != instance)))
+        if (Read() is { } previous && (previous.Guard != guard || (previous.Instance is { } other && other != instance)))
         {
-            throw new EngineException($"A container named {name} already exists {(former.Guard == guard ? $"for {former.Instance}" : "that was not started by this guard")}. Rename or remove it.");
+            throw new EngineException($"A container named {name} already exists {(previous.Guard == guard ? $"for {previous.Instance}" : "that was not started by this guard")}. Rename or remove it.");
         }
 
         Remove();

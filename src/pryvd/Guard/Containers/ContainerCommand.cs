@@ -13,61 +13,61 @@ namespace Pryvd.Guard.Containers;
 /// command was killed.
 /// </summary>
 /// <param name="container">A running container.</param>
-/// <param name="order">The command. Its environment is added to that of the container.</param>
-/// <param name="mark">NAME=VALUE that marks all processes of the command.</param>
-internal sealed class ContainerCommand(Container container, GuardCommand order, string mark)
+/// <param name="request">The command. Its environment is added to that of the container.</param>
+/// <param name="marker">NAME=VALUE that marks all processes of the command.</param>
+internal sealed class ContainerCommand(Container container, GuardCommand request, string marker)
 {
-    private const int FirstPauseMs = 5;
-    private const int LongestPauseMs = 1_000;
+    private const int MinBackoffMs = 5;
+    private const int MaxBackoffMs = 1_000;
     private const int StackBytes = 256 << 10;
-    private const int PieceBytes = 32 << 10;
-    private readonly long _endBootMs = BootClock.NowMs() + Math.Max(0, order.TimeoutMs);
-    private readonly EndableConnection _connection = new();
-    private string _asked = "";
+    private const int ChunkBytes = 32 << 10;
+    private readonly long _endBootMs = BootClock.NowMs() + Math.Max(0, request.TimeoutMs);
+    private readonly AbortableConnection _connection = new();
+    private string _pendingExecId = "";
 
-    public string Place => container.Name;
+    public string ContainerName => container.Name;
 
-    public string Mark => mark;
+    public string Marker => marker;
 
-    private bool HasTerminal => order.Terminal is not null;
+    private bool HasTerminal => request.Terminal is not null;
 
     /// <summary>After <see cref="Run"/>: whether the engine may still start the command, or may still be running it.</summary>
-    public bool IsInDoubt => _asked.Length > 0;
+    public bool IsInDoubt => _pendingExecId.Length > 0;
 
-    private int LeftMs => (int)Math.Clamp(_endBootMs - BootClock.NowMs(), 0, int.MaxValue);
+    private int RemainingMs => (int)Math.Clamp(_endBootMs - BootClock.NowMs(), 0, int.MaxValue);
 
     /// <returns>The exit code, or null if the command was killed because it timed out or was cancelled.</returns>
-    /// <exception cref="EngineSilenceException">The engine did not run the command in time, or did not report its exit
+    /// <exception cref="EngineUnresponsiveException">The engine did not run the command in time, or did not report its exit
     /// code.</exception>
     /// <exception cref="EngineException">The engine rejected the command.</exception>
     public int? Run()
     {
         try
         {
-            var id = Json("POST", $"{container.Path}/exec", Order()).GetProperty("Id").GetString()!;
-            _asked = id;
-            using var answer = Ask("POST", $"/exec/{id}/start", Bytes(new JsonObject { ["Detach"] = false, ["Tty"] = HasTerminal }));
-            answer.Require();
+            var id = Json("POST", $"{container.Path}/exec", ExecBody()).GetProperty("Id").GetString()!;
+            _pendingExecId = id;
+            using var answer = Send("POST", $"/exec/{id}/start", Bytes(new JsonObject { ["Detach"] = false, ["Tty"] = HasTerminal }));
+            answer.EnsureSuccess();
             if (HasTerminal)
             {
-                Resize(order.Terminal);
+                Resize(request.Terminal);
             }
 
             Copy(answer);
             return ExitCodeOf(id);
         }
-        catch (EngineSilenceException)
+        catch (EngineUnresponsiveException)
         {
             // If the command's processes exist, the command itself timed out. Otherwise the engine was too slow.
-            if ((_connection.IsEnded || LeftMs == 0) && Kill())
+            if ((_connection.IsAborted || RemainingMs == 0) && Kill())
             {
-                _asked = "";
+                _pendingExecId = "";
                 return null;
             }
 
             throw;
         }
-        catch (Exception deaf) when (deaf is IOException or UnauthorizedAccessException)
+        catch (Exception closed) when (closed is IOException or UnauthorizedAccessException)
         {
             // The caller no longer reads the output.
             _ = Kill();
@@ -76,14 +76,14 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
     }
 
     /// <summary>Aborts <see cref="Run"/> and the command. Callable from any thread.</summary>
-    public void Cancel() => _connection.End();
+    public void Cancel() => _connection.Abort();
 
     /// <summary>Resizes the command's terminal on a separate thread. Callable from any thread.</summary>
     public void Resize(GuardSize size) => new Thread(() =>
     {
         try
         {
-            if (_asked is { Length: > 0 } id)
+            if (_pendingExecId is { Length: > 0 } id)
             {
                 container.Engine.Post(string.Create(CultureInfo.InvariantCulture, $"/exec/{id}/resize?h={size.Rows}&w={size.Columns}"));
             }
@@ -92,15 +92,15 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
         {
             // The command has just exited, or keeps its current size.
         }
-    }, StackBytes) { Name = Place, IsBackground = true }.Start();
+    }, StackBytes) { Name = ContainerName, IsBackground = true }.Start();
 
     /// <summary>Waits until the command can no longer start. An engine that did not answer may still have it queued.</summary>
     public void Finish()
     {
         _ = IsInDoubt && Kill();
-        for (var pauseMs = FirstPauseMs; IsInDoubt && !IsOver(); pauseMs = Math.Min(LongestPauseMs, pauseMs * 2))
+        for (var backoffMs = MinBackoffMs; IsInDoubt && !IsOver(); backoffMs = Math.Min(MaxBackoffMs, backoffMs * 2))
         {
-            _ = Sys.Poll([], 0, pauseMs);
+            _ = Sys.Poll([], 0, backoffMs);
         }
     }
 
@@ -108,7 +108,7 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
     {
         try
         {
-            if (container.Engine.Find($"/exec/{_asked}/json") is not { } exec || !exec.GetProperty("Running").GetBoolean())
+            if (container.Engine.Find($"/exec/{_pendingExecId}/json") is not { } exec || !exec.GetProperty("Running").GetBoolean())
             {
                 return true;
             }
@@ -124,7 +124,7 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
             // Without its engine, the command can never start.
             return true;
         }
-        catch (EngineSilenceException)
+        catch (EngineUnresponsiveException)
         {
             // The caller polls again.
         }
@@ -133,79 +133,79 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
     }
 
     /// <returns>Whether any process was killed.</returns>
-    private bool Kill() => MarkedCommands.Kill(line => line == mark);
+    private bool Kill() => MarkedCommands.Kill(line => line == marker);
 
     private static byte[] Bytes(JsonObject json) => System.Text.Encoding.UTF8.GetBytes(json.ToJsonString());
 
-    private byte[] Order() => Bytes(new JsonObject
+    private byte[] ExecBody() => Bytes(new JsonObject
     {
         ["Tty"] = HasTerminal,
-        ["User"] = order.User,
-        ["AttachStdin"] = order.Input.Length > 0,
+        ["User"] = request.User,
+        ["AttachStdin"] = request.Input.Length > 0,
         ["AttachStdout"] = true,
         ["AttachStderr"] = true,
-        ["Env"] = new JsonArray([.. order.Environment.Append(mark).Select(line => (JsonNode)line)]),
-        ["Cmd"] = new JsonArray([.. order.Command.Select(word => (JsonNode)word)]),
+        ["Env"] = new JsonArray([.. request.Environment.Append(marker).Select(line => (JsonNode)line)]),
+        ["Cmd"] = new JsonArray([.. request.Command.Select(word => (JsonNode)word)]),
     });
 
     private JsonElement Json(string method, string target, byte[]? json = null)
     {
-        using var answer = Ask(method, target, json);
+        using var answer = Send(method, target, json);
         return answer.Json();
     }
 
-    private EngineAnswer Ask(string method, string target, byte[]? json) =>
-        container.Engine.Ask(method, target, json is null ? null : new MemoryStream(json), patienceMs: Math.Max(1, LeftMs), connected: _connection.Keep);
+    private EngineResponse Send(string method, string target, byte[]? json) =>
+        container.Engine.Send(method, target, json is null ? null : new MemoryStream(json), timeoutMs: Math.Max(1, RemainingMs), connected: _connection.Attach);
 
-    private void Copy(EngineAnswer answer)
+    private void Copy(EngineResponse answer)
     {
-        using var output = Open(order.Output, order.OutputInode, FileAccess.Write);
-        using var error = Open(order.Error, order.ErrorInode, FileAccess.Write);
-        if (order.Input.Length > 0)
+        using var output = Open(request.Output, request.OutputInode, FileAccess.Write);
+        using var error = Open(request.Error, request.ErrorInode, FileAccess.Write);
+        if (request.Input.Length > 0)
         {
-            new Thread(Feed, StackBytes) { Name = Place, IsBackground = true }.Start(_connection.Socket);
+            new Thread(CopyInput, StackBytes) { Name = ContainerName, IsBackground = true }.Start(_connection.Socket);
         }
 
         if (HasTerminal)
         {
-            var piece = new byte[PieceBytes];
-            while (Next(answer, piece) is var read and > 0)
+            var chunk = new byte[ChunkBytes];
+            while (Next(answer, chunk) is var read and > 0)
             {
-                output.Write(piece, 0, read);
+                output.Write(chunk, 0, read);
             }
 
             return;
         }
 
         var frames = new LogFrames();
-        while (Next(answer, frames.Room) is var length and > 0)
+        while (Next(answer, frames.FreeBuffer) is var length and > 0)
         {
             frames.Take(length, (stream, text) => (stream == "stdout" ? output : error).Write(text));
         }
     }
 
-    private int Next(EngineAnswer answer, Span<byte> room)
+    private int Next(EngineResponse answer, Span<byte> buffer)
     {
-        _connection.Socket!.ReceiveTimeout = Math.Max(1, LeftMs);
-        return answer.Read(room);
+        _connection.Socket!.ReceiveTimeout = Math.Max(1, RemainingMs);
+        return answer.Read(buffer);
     }
 
     /// <summary>Copies the standard input to the command. The caller closes the other end when the command has exited.</summary>
-    private void Feed(object? connection)
+    private void CopyInput(object? connection)
     {
         try
         {
             var socket = (Socket)connection!;
-            using var input = Open(order.Input, order.InputInode, FileAccess.Read);
-            var piece = new byte[PieceBytes];
-            while (input.Read(piece) is var length and > 0)
+            using var input = Open(request.Input, request.InputInode, FileAccess.Read);
+            var chunk = new byte[ChunkBytes];
+            while (input.Read(chunk) is var length and > 0)
             {
-                socket.Send(piece.AsSpan(0, length));
+                socket.Send(chunk.AsSpan(0, length));
             }
 
             socket.Shutdown(SocketShutdown.Send);
         }
-        catch (Exception over) when (over is IOException or UnauthorizedAccessException or SocketException or ObjectDisposedException)
+        catch (Exception closed) when (closed is IOException or UnauthorizedAccessException or SocketException or ObjectDisposedException)
         {
             // The command stopped reading or the input was closed. The exit code reports any failure.
         }
@@ -220,20 +220,20 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
 
     private int ExitCodeOf(string id)
     {
-        for (var pauseMs = FirstPauseMs; ; pauseMs = Math.Min(LongestPauseMs, pauseMs * 2))
+        for (var backoffMs = MinBackoffMs; ; backoffMs = Math.Min(MaxBackoffMs, backoffMs * 2))
         {
             if (Json("GET", $"/exec/{id}/json") is var exec && !exec.GetProperty("Running").GetBoolean())
             {
-                _asked = "";
+                _pendingExecId = "";
                 return exec.GetProperty("ExitCode").GetInt32();
             }
 
-            if (_connection.IsEnded || LeftMs == 0)
+            if (_connection.IsAborted || RemainingMs == 0)
             {
-                throw new EngineSilenceException(string.Create(CultureInfo.InvariantCulture, $"The container engine at {container.Engine.Path} did not report the exit code of a command in {Place} within {order.TimeoutMs} ms."));
+                throw new EngineUnresponsiveException(string.Create(CultureInfo.InvariantCulture, $"The container engine at {container.Engine.Path} did not report the exit code of a command in {ContainerName} within {request.TimeoutMs} ms."));
             }
 
-            _ = Sys.Poll([], 0, pauseMs);
+            _ = Sys.Poll([], 0, backoffMs);
         }
     }
 }

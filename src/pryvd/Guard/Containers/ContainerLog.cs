@@ -4,27 +4,27 @@ using Pryvd.Guard.Output;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>Copies the output of a container from its engine to the log of its instance.</summary>
-/// <param name="place">The instance's log.</param>
+/// <param name="destination">The instance's log.</param>
 /// <param name="position">How far the output has been copied.</param>
 /// <param name="output">Writes the log.</param>
-internal sealed class ContainerLog(Container container, LogPlace place, LogPosition position, OutputPump output)
+internal sealed class ContainerLog(Container container, LogDestination destination, LogPosition position, OutputPump output)
 {
-    private const int PatienceMs = 20_000;
+    private const int TimeoutMs = 20_000;
 
-    private readonly LineCutter _output = new();
-    private readonly LineCutter _error = new();
+    private readonly LineSplitter _output = new();
+    private readonly LineSplitter _error = new();
     private readonly List<OutputLine> _lines = [];
-    private readonly EndableConnection _followed = new();
+    private readonly AbortableConnection _followed = new();
 
-    /// <summary>Copies output as it arrives, until the engine ends the stream or <see cref="Leave"/> is called.</summary>
+    /// <summary>Copies output as it arrives, until the engine ends the stream or <see cref="StopFollowing"/> is called.</summary>
     /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public void Follow()
     {
         try
         {
-            Copy("&follow=1", Timeout.Infinite, _followed.Keep);
+            Copy("&follow=1", Timeout.Infinite, _followed.Attach);
         }
-        catch (EngineSilenceException) when (_followed.IsEnded)
+        catch (EngineUnresponsiveException) when (_followed.IsAborted)
         {
             // Following was stopped before the response began.
         }
@@ -34,26 +34,26 @@ internal sealed class ContainerLog(Container container, LogPlace place, LogPosit
     /// Ends the current and all later calls to <see cref="Follow"/>. An engine may miss the exit of a container, or report it
     /// late.
     /// </summary>
-    public void Leave() => _followed.End();
+    public void StopFollowing() => _followed.Abort();
 
     /// <summary>Copies the remaining output of an exited container.</summary>
     /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public void Finish()
     {
-        Copy("", PatienceMs, null);
+        Copy("", TimeoutMs, null);
         _output.End(text => _lines.Add(new OutputLine("stdout", text.ToArray())));
         _error.End(text => _lines.Add(new OutputLine("stderr", text.ToArray())));
         Write();
     }
 
-    private void Copy(string how, int patienceMs, Action<Socket>? connected)
+    private void Copy(string extraQuery, int timeoutMs, Action<Socket>? connected)
     {
-        position.Begin();
-        using var answer = container.Engine.Ask(
-            "GET", $"{container.Path}/logs?stdout=1&stderr=1&timestamps=1&since={position.Since}{how}", patienceMs: patienceMs, connected: connected);
-        answer.Require();
+        position.BeginRead();
+        using var answer = container.Engine.Send(
+            "GET", $"{container.Path}/logs?stdout=1&stderr=1&timestamps=1&since={position.Since}{extraQuery}", timeoutMs: timeoutMs, connected: connected);
+        answer.EnsureSuccess();
         var frames = new LogFrames(container.Read()?.HasTerminal == true);
-        while (answer.Read(frames.Room) is var length and > 0)
+        while (answer.Read(frames.FreeBuffer) is var length and > 0)
         {
             frames.Take(length, Take);
             Write();
@@ -80,7 +80,7 @@ internal sealed class ContainerLog(Container container, LogPlace place, LogPosit
     {
         if (_lines.Count > 0)
         {
-            output.Write(place, [.. _lines], position.Save);
+            output.Write(destination, [.. _lines], position.Save);
             _lines.Clear();
         }
     }

@@ -22,7 +22,7 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
     private const int LastSignal = 64;
 
     /// <summary>The main process has exited and its exit code is known.</summary>
-    public bool IsOver => Status is "exited" or "dead";
+    public bool HasExited => Status is "exited" or "dead";
 
     /// <summary>According to the engine, the container has never run.</summary>
     public bool IsNew => Status == "created";
@@ -32,7 +32,7 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
     public (int? ExitCode, int Signal) Exit => ExitCode is > BySignal and <= BySignal + LastSignal ? (null, ExitCode - BySignal) : (ExitCode, 0);
 
     /// <summary>Parses the response to an inspect request.</summary>
-    public static ContainerState Of(JsonElement container)
+    public static ContainerState Parse(JsonElement container)
     {
         var state = container.GetProperty("State");
         var labels = container.GetProperty("Config").GetProperty("Labels");
@@ -42,9 +42,9 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
             state.GetProperty("Pid").GetInt32(),
             state.GetProperty("ExitCode").GetInt32(),
             state.GetProperty("OOMKilled").GetBoolean(),
-            LabelOf(labels, ContainerOrders.Label)) 
+            LabelOf(labels, ContainerRequests.Label)) 
         {
-            Instance = LabelOf(labels, ContainerOrders.Instance), Volumes = ContainerVolumes.NamesIn(container), HasTerminal = container.GetProperty("Config").TryGetProperty("Tty", out var tty) && tty.ValueKind == JsonValueKind.True,
+            Instance = LabelOf(labels, ContainerRequests.Instance), Volumes = ContainerVolumes.NamesIn(container), HasTerminal = container.GetProperty("Config").TryGetProperty("Tty", out var tty) && tty.ValueKind == JsonValueKind.True,
         };
     }
 

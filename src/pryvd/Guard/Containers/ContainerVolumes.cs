@@ -13,25 +13,25 @@ namespace Pryvd.Guard.Containers;
 internal sealed class ContainerVolumes(Engine engine, string container)
 {
     // How a literal comma is written in a mount option.
-    private const string Comma = ",,";
+    private const string EscapedComma = ",,";
 
-    private int _made;
+    private int _createdCount;
 
     /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
-    public void Make(IReadOnlyList<GuardVolume> volumes)
+    public void Create(IReadOnlyList<GuardVolume> volumes)
     {
         for (var number = 0; number < volumes.Count; number++)
         {
             RequireOptions(volumes[number]);
-            var order = new JsonObject
+            var body = new JsonObject
             {
                 ["Name"] = NameOf(container, number), ["Driver"] = "local", ["DriverOpts"] = new JsonObject(volumes[number].Options.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))),
             };
 
             // Delete first, because the engine would reuse an existing volume with its old options.
             engine.Delete($"/volumes/{NameOf(container, number)}");
-            _made = number + 1;
-            engine.Post("/volumes/create", Encoding.UTF8.GetBytes(order.ToJsonString()));
+            _createdCount = number + 1;
+            engine.Post("/volumes/create", Encoding.UTF8.GetBytes(body.ToJsonString()));
         }
     }
 
@@ -43,7 +43,7 @@ internal sealed class ContainerVolumes(Engine engine, string container)
     /// <param name="names">All known volume names of the container.</param>
     public void Remove(IEnumerable<string> names)
     {
-        foreach (var volume in names.Where(volume => volume.StartsWith(NameOf(container, null), StringComparison.Ordinal)).Union(Enumerable.Range(0, _made).Select(number => NameOf(container, number)), StringComparer.Ordinal))
+        foreach (var volume in names.Where(volume => volume.StartsWith(NameOf(container, null), StringComparison.Ordinal)).Union(Enumerable.Range(0, _createdCount).Select(number => NameOf(container, number)), StringComparer.Ordinal))
         {
             try
             {
@@ -67,7 +67,7 @@ internal sealed class ContainerVolumes(Engine engine, string container)
     /// </summary>
     private void RequireOptions(GuardVolume volume)
     {
-        if (volume.Options.Values.Any(text => text.Contains(Comma, StringComparison.Ordinal)) && engine.Find("/version")?.ToString().Contains("podman", StringComparison.OrdinalIgnoreCase) == true)
+        if (volume.Options.Values.Any(text => text.Contains(EscapedComma, StringComparison.Ordinal)) && engine.Find("/version")?.ToString().Contains("podman", StringComparison.OrdinalIgnoreCase) == true)
         {
             throw new EngineException(
                 $"podman cannot mount {volume.Target} with a password that has a comma. Write username=NAME and password=... into a file that each node has, such as /etc/nas.credentials, and name it in the options: credentials=/etc/nas.credentials.");

@@ -13,34 +13,34 @@ namespace Pryvd.Guard.Containers;
 /// <param name="path">Path of the socket.</param>
 internal sealed class Engine(string path)
 {
-    private const int PatienceMs = 20_000;
-    private const int Missing = 404;
-    private const int MostTries = 20;
-    private const int PauseMs = 50;
+    private const int TimeoutMs = 20_000;
+    private const int NotFoundStatus = 404;
+    private const int MaxAttempts = 20;
+    private const int RetryDelayMs = 50;
 
     public string Path => path;
 
     /// <summary>Returns null if the resource does not exist.</summary>
     /// <exception cref="EngineException">The engine rejected the request, or there is no engine.</exception>
-    /// <exception cref="EngineSilenceException">The engine did not answer.</exception>
+    /// <exception cref="EngineUnresponsiveException">The engine did not answer.</exception>
     public JsonElement? Find(string target)
     {
         for (var tries = 1; ; tries++)
         {
-            using var answer = Ask("GET", target);
+            using var answer = Send("GET", target);
             try
             {
-                return answer.Status == Missing ? null : answer.Json();
+                return answer.Status == NotFoundStatus ? null : answer.Json();
             }
-            catch (EngineException gone) when (gone.Message.Contains("no such container", StringComparison.Ordinal))
+            catch (EngineException notFound) when (notFound.Message.Contains("no such container", StringComparison.Ordinal))
             {
                 // podman returns this error while it is removing a container.
                 return null;
             }
-            catch (EngineException ending) when (tries < MostTries && ending.Message.Contains("no such process", StringComparison.Ordinal))
+            catch (EngineException ending) when (tries < MaxAttempts && ending.Message.Contains("no such process", StringComparison.Ordinal))
             {
                 // podman returns this error if the container's process exits during the inspection.
-                _ = Sys.Poll([], 0, PauseMs);
+                _ = Sys.Poll([], 0, RetryDelayMs);
             }
         }
     }
@@ -48,7 +48,7 @@ internal sealed class Engine(string path)
     /// <inheritdoc cref="Find"/>
     public JsonElement Post(string target, byte[]? json = null)
     {
-        using var answer = Ask("POST", target, json is null ? null : new MemoryStream(json));
+        using var answer = Send("POST", target, json is null ? null : new MemoryStream(json));
         return answer.Json();
     }
 
@@ -56,49 +56,49 @@ internal sealed class Engine(string path)
     /// <inheritdoc cref="Find"/>
     public void Delete(string target)
     {
-        using var answer = Ask("DELETE", target);
-        if (answer.Status != Missing)
+        using var answer = Send("DELETE", target);
+        if (answer.Status != NotFoundStatus)
         {
-            answer.Require();
+            answer.EnsureSuccess();
         }
     }
 
     /// <summary>Sends an HTTP request.</summary>
     /// <param name="target">Path and query.</param>
     /// <param name="type">Content type of the body.</param>
-    /// <param name="patienceMs">Timeout for each read of the response, or <see cref="Timeout.Infinite"/>.</param>
+    /// <param name="timeoutMs">Timeout for each read of the response, or <see cref="Timeout.Infinite"/>.</param>
     /// <param name="connected">Receives the socket, so that another thread can abort the request while it waits for the
     /// response.</param>
     /// <param name="login">Registry credentials in the engine's format, or empty.</param>
     /// <returns>The response, whose body can be streamed.</returns>
     /// <exception cref="EngineException">There is no engine.</exception>
-    /// <exception cref="EngineSilenceException">The engine did not answer.</exception>
-    public EngineAnswer Ask(string method, string target, Stream? body = null, string type = "application/json", int patienceMs = PatienceMs, Action<Socket>? connected = null, string login = "")
+    /// <exception cref="EngineUnresponsiveException">The engine did not answer.</exception>
+    public EngineResponse Send(string method, string target, Stream? body = null, string type = "application/json", int timeoutMs = TimeoutMs, Action<Socket>? connected = null, string login = "")
     {
-        var socket = Connect(patienceMs);
+        var socket = Connect(timeoutMs);
         connected?.Invoke(socket);
         try
         {
             var stream = new NetworkStream(socket, ownsSocket: true);
-            Send(stream, method, target, body, type, login);
-            return EngineAnswer.Read(stream, path);
+            WriteRequest(stream, method, target, body, type, login);
+            return EngineResponse.Read(stream, path);
         }
-        catch (Exception silence) when (silence is IOException or SocketException)
+        catch (Exception failure) when (failure is IOException or SocketException)
         {
             socket.Dispose();
-            throw new EngineSilenceException($"The container engine at {path} does not answer: {Reason(silence, patienceMs)}. Check its service: systemctl status docker podman.");
+            throw new EngineUnresponsiveException($"The container engine at {path} does not answer: {Reason(failure, timeoutMs)}. Check its service: systemctl status docker podman.");
         }
     }
 
-    private static string Reason(Exception silence, int patienceMs) => (silence as SocketException ?? silence.InnerException as SocketException)?.SocketErrorCode switch
+    private static string Reason(Exception failure, int timeoutMs) => (failure as SocketException ?? failure.InnerException as SocketException)?.SocketErrorCode switch
     {
-        SocketError.TimedOut or SocketError.WouldBlock => $"no response within {patienceMs / 1000} s",
-        _ => silence.Message.TrimEnd('.'),
+        SocketError.TimedOut or SocketError.WouldBlock => $"no response within {timeoutMs / 1000} s",
+        _ => failure.Message.TrimEnd('.'),
     };
 
-    private Socket Connect(int patienceMs)
+    private Socket Connect(int timeoutMs)
     {
-        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { SendTimeout = PatienceMs, ReceiveTimeout = patienceMs };
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { SendTimeout = TimeoutMs, ReceiveTimeout = timeoutMs };
         try
         {
             socket.Connect(new UnixDomainSocketEndPoint(path));
@@ -112,7 +112,7 @@ internal sealed class Engine(string path)
         }
     }
 
-    private static void Send(NetworkStream stream, string method, string target, Stream? body, string type, string login)
+    private static void WriteRequest(NetworkStream stream, string method, string target, Stream? body, string type, string login)
     {
         var head = new StringBuilder($"{method} {target} HTTP/1.0\r\nHost: engine\r\n");
         if (login.Length > 0)

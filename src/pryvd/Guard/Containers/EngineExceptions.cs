@@ -7,4 +7,4 @@ internal class EngineException(string message) : GuardException(message);
 internal sealed class EngineMissingException(string message) : EngineException(message);
 
 /// <summary>A container engine did not answer. It may have done what was asked, or may still do it.</summary>
-internal sealed class EngineSilenceException(string message) : GuardException(message);
+internal sealed class EngineUnresponsiveException(string message) : GuardException(message);

@@ -9,9 +9,9 @@ namespace Pryvd.Guard.Containers;
 internal static class EngineProgress
 {
     /// <exception cref="EngineException">The work failed.</exception>
-    public static void Require(string words)
+    public static void EnsureSuccess(string output)
     {
-        foreach (var line in words.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line.StartsWith('{')))
+        foreach (var line in output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line.StartsWith('{')))
         {
             if (JsonElement.Parse(line).TryGetProperty("error", out var error))
             {

@@ -14,10 +14,10 @@ namespace Pryvd.Guard.Containers;
 /// <param name="guard">This guard's marker.</param>
 internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 {
-    private const int MostTries = 5;
+    private const int MaxAttempts = 5;
 
     // Both engines use this word in the error that they return when no subnet is free.
-    private const string Pools = "pool";
+    private const string PoolErrorKeyword = "pool";
 
     private const string ProjectLabel = "com.docker.compose.project";
 
@@ -25,27 +25,27 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     private static readonly Lock _gate = new();
 
     // Number of containers that are about to join each network.
-    private static readonly Dictionary<string, int> _entered = [];
+    private static readonly Dictionary<string, int> _joining = [];
 
     /// <summary>
-    /// Blocks <see cref="Remove"/> until <see cref="Entered"/> is called, because the engine considers the network unused until a
+    /// Blocks <see cref="Remove"/> until <see cref="EndJoin"/> is called, because the engine considers the network unused until a
     /// container runs.
     /// </summary>
-    public void Enter()
+    public void BeginJoin()
     {
         lock (_gate)
         {
-            _entered[name] = _entered.GetValueOrDefault(name) + 1;
+            _joining[name] = _joining.GetValueOrDefault(name) + 1;
         }
     }
 
-    public void Entered()
+    public void EndJoin()
     {
         lock (_gate)
         {
-            if (--_entered[name] == 0)
+            if (--_joining[name] == 0)
             {
-                _entered.Remove(name);
+                _joining.Remove(name);
             }
         }
     }
@@ -54,15 +54,15 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     /// <returns>The network's name, the address of each part by name, and the address at which containers reach programs on the
     /// node.</returns>
     /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
-    public (string Name, IReadOnlyDictionary<string, string> Parts, string Node) Make(GuardNetwork asked, string component)
+    public (string Name, IReadOnlyDictionary<string, string> Parts, string Node) Ensure(GuardNetwork requested, string component)
     {
         lock (_gate)
         {
-            var found = asked.Range.Length > 0 ? WithRange(asked, component) : Find() ?? Create();
+            var found = requested.Range.Length > 0 ? WithRange(requested, component) : Find() ?? Create();
             var range = RangeOf(found);
             var first = BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(range.Subnet).BaseAddress.GetAddressBytes()) + 1;
-            var free = Enumerable.Range(0, asked.Containers.Count + asked.Addresses.Count + 1).Select(step => TextOf(first + (uint)step)).Where(address => address != range.Gateway && !asked.Addresses.Values.Contains(address));
-            var parts = asked.Containers.Where(part => !asked.Addresses.ContainsKey(part)).Zip(free).Select(item => KeyValuePair.Create(item.First, item.Second)).Concat(asked.Addresses);
+            var free = Enumerable.Range(0, requested.Containers.Count + requested.Addresses.Count + 1).Select(step => TextOf(first + (uint)step)).Where(address => address != range.Gateway && !requested.Addresses.Values.Contains(address));
+            var parts = requested.Containers.Where(part => !requested.Addresses.ContainsKey(part)).Zip(free).Select(item => KeyValuePair.Create(item.First, item.Second)).Concat(requested.Addresses);
             return (NameOf(found), parts.ToDictionary(StringComparer.Ordinal), range.Gateway);
         }
     }
@@ -74,7 +74,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         {
             lock (_gate)
             {
-                if (!_entered.ContainsKey(name) && Find() is not null)
+                if (!_joining.ContainsKey(name) && Find() is not null)
                 {
                     engine.Delete($"/networks/{name}");
                 }
@@ -93,15 +93,15 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             return null;
         }
 
-        return LabelOf(found, ContainerOrders.Label) == guard ? found : throw new EngineException($"A network named {name} already exists that was not created by this guard. Rename or remove it.");
+        return LabelOf(found, ContainerRequests.Label) == guard ? found : throw new EngineException($"A network named {name} already exists that was not created by this guard. Rename or remove it.");
     }
 
     /// <summary>Finds or creates the network with the subnet that the parts' fixed addresses require.</summary>
-    private JsonElement WithRange(GuardNetwork asked, string component)
+    private JsonElement WithRange(GuardNetwork requested, string component)
     {
         if (Find() is { } found)
         {
-            if (RangeOf(found).Subnet == asked.Range)
+            if (RangeOf(found).Subnet == requested.Range)
             {
                 return found;
             }
@@ -111,36 +111,36 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             engine.Delete($"/networks/{name}");
         }
 
-        var first = BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(asked.Range).BaseAddress.GetAddressBytes()) + 1;
-        var gateway = Enumerable.Range(0, asked.Addresses.Count + 1).Select(step => TextOf(first + (uint)step)).First(address => !asked.Addresses.Values.Contains(address));
+        var first = BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(requested.Range).BaseAddress.GetAddressBytes()) + 1;
+        var gateway = Enumerable.Range(0, requested.Addresses.Count + 1).Select(step => TextOf(first + (uint)step)).First(address => !requested.Addresses.Values.Contains(address));
         try
         {
-            engine.Post("/networks/create", Order(RangeOrder(asked.Range, gateway)));
+            engine.Post("/networks/create", CreateBody(IpamConfig(requested.Range, gateway)));
             return Find()!.Value;
         }
-        catch (EngineException) when (Other(asked.Range) is { } other)
+        catch (EngineException) when (FindOverlapping(requested.Range) is { } other)
         {
-            return IsLeftBy(component, other, asked.Range) ? other : throw new EngineException(
-                $"The parts have fixed addresses in {asked.Range}, and the network {NameOf(other)} of this container engine, which is not theirs, has {RangeOf(other).Subnet}. Remove that network if nothing needs it ('docker network rm {NameOf(other)}'), or give the parts another 'address', or none.");
+            return IsFromComposeProject(component, other, requested.Range) ? other : throw new EngineException(
+                $"The parts have fixed addresses in {requested.Range}, and the network {NameOf(other)} of this container engine, which is not theirs, has {RangeOf(other).Subnet}. Remove that network if nothing needs it ('docker network rm {NameOf(other)}'), or give the parts another 'address', or none.");
         }
     }
 
     /// <summary>Returns a network whose subnet overlaps this range, or null.</summary>
-    private JsonElement? Other(string range)
+    private JsonElement? FindOverlapping(string range)
     {
-        var wished = IPNetwork.Parse(range);
+        var wanted = IPNetwork.Parse(range);
         var id = (engine.Find("/networks")?.EnumerateArray().Where(HasRange) ?? []).Select(network => network.GetProperty("Id").GetString()).FirstOrDefault();
         return id is null ? null : engine.Find($"/networks/{id}");
 
         bool HasRange(JsonElement network) => network.GetProperty("IPAM").TryGetProperty("Config", out var config) && config.ValueKind == JsonValueKind.Array && config.EnumerateArray()
-            .Any(item => item.TryGetProperty("Subnet", out var text) && IPNetwork.TryParse(text.GetString(), out var subnet) && (wished.Contains(subnet.BaseAddress) || subnet.Contains(wished.BaseAddress)));
+            .Any(item => item.TryGetProperty("Subnet", out var text) && IPNetwork.TryParse(text.GetString(), out var subnet) && (wanted.Contains(subnet.BaseAddress) || subnet.Contains(wanted.BaseAddress)));
     }
 
     /// <summary>
     /// Whether the network belongs to the compose project that this component took over, and has no other containers. The network
     /// is then reused: the project needs it for a rollback, and an engine cannot have two networks with the same subnet.
     /// </summary>
-    private bool IsLeftBy(string project, JsonElement network, string range)
+    private bool IsFromComposeProject(string project, JsonElement network, string range)
     {
         var inside = network.TryGetProperty("Containers", out var containers) && containers.ValueKind == JsonValueKind.Object ? containers.EnumerateObject().Select(item => item.Value.GetProperty("Name").GetString()!) : [];
         return LabelOf(network, ProjectLabel) == project && RangeOf(network).Subnet == range && inside.All(container => container.StartsWith($"{name}-", StringComparison.Ordinal));
@@ -151,7 +151,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 
     private static string NameOf(JsonElement network) => network.GetProperty("Name").GetString()!;
 
-    private static JsonObject RangeOrder(string subnet, string gateway) => new() { ["Config"] = new JsonArray(new JsonObject { ["Subnet"] = subnet, ["Gateway"] = gateway }) };
+    private static JsonObject IpamConfig(string subnet, string gateway) => new() { ["Config"] = new JsonArray(new JsonObject { ["Subnet"] = subnet, ["Gateway"] = gateway }) };
 
     /// <summary>
     /// Engines allow fixed addresses only in an explicitly specified subnet. So let the engine pick a free subnet, then recreate
@@ -166,10 +166,10 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             engine.Delete($"/networks/{name}");
             try
             {
-                engine.Post("/networks/create", Order(RangeOrder(subnet, gateway)));
+                engine.Post("/networks/create", CreateBody(IpamConfig(subnet, gateway)));
                 return Find()!.Value;
             }
-            catch (EngineException) when (tries < MostTries)
+            catch (EngineException) when (tries < MaxAttempts)
             {
                 // Another network took the subnet in the meantime.
             }
@@ -180,24 +180,24 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     {
         try
         {
-            engine.Post("/networks/create", Order(null));
+            engine.Post("/networks/create", CreateBody(null));
         }
-        catch (EngineException refusal) when (refusal.Message.Contains(Pools, StringComparison.Ordinal))
+        catch (EngineException rejection) when (rejection.Message.Contains(PoolErrorKeyword, StringComparison.Ordinal))
         {
             throw new EngineException(
-                $"{refusal.Message.TrimEnd('.', '\n')}. No subnet is left for the containers of the instance. Remove unused networks ('docker network prune' or 'podman network prune'), or give the engine more subnets: 'default-address-pools' in /etc/docker/daemon.json, 'default_subnet_pools' in containers.conf.");
+                $"{rejection.Message.TrimEnd('.', '\n')}. No subnet is left for the containers of the instance. Remove unused networks ('docker network prune' or 'podman network prune'), or give the engine more subnets: 'default-address-pools' in /etc/docker/daemon.json, 'default_subnet_pools' in containers.conf.");
         }
     }
 
-    private byte[] Order(JsonObject? range)
+    private byte[] CreateBody(JsonObject? range)
     {
-        var order = new JsonObject { ["Name"] = name, ["CheckDuplicate"] = true, ["Driver"] = "bridge", ["Labels"] = new JsonObject { [ContainerOrders.Label] = guard } };
+        var body = new JsonObject { ["Name"] = name, ["CheckDuplicate"] = true, ["Driver"] = "bridge", ["Labels"] = new JsonObject { [ContainerRequests.Label] = guard } };
         if (range is not null)
         {
-            order["IPAM"] = range;
+            body["IPAM"] = range;
         }
 
-        return System.Text.Encoding.UTF8.GetBytes(order.ToJsonString());
+        return System.Text.Encoding.UTF8.GetBytes(body.ToJsonString());
     }
 
     private static (string Subnet, string Gateway) RangeOf(JsonElement network) => network.GetProperty("IPAM").GetProperty("Config").EnumerateArray()

@@ -9,17 +9,17 @@ namespace Pryvd.Guard.Containers;
 /// <param name="isTerminal">Whether the container has a terminal. Its entries are then lines without a header.</param>
 internal sealed class LogFrames(bool isTerminal = false)
 {
-    private const int HeadBytes = 8;
-    private const int LengthAt = 4;
-    private const int MostEntryBytes = 1 << 20;
-    private const int FirstRoomBytes = 64 << 10;
+    private const int HeaderBytes = 8;
+    private const int LengthOffset = 4;
+    private const int MaxEntryBytes = 1 << 20;
+    private const int InitialBufferBytes = 64 << 10;
     private const byte ErrorStream = 2;
 
-    private byte[] _bytes = new byte[FirstRoomBytes];
+    private byte[] _bytes = new byte[InitialBufferBytes];
     private int _length;
 
     /// <summary>The buffer space into which the next chunk of the stream is read.</summary>
-    public Span<byte> Room
+    public Span<byte> FreeBuffer
     {
         get
         {
@@ -32,11 +32,11 @@ internal sealed class LogFrames(bool isTerminal = false)
         }
     }
 
-    /// <summary>Processes the bytes that were read into <see cref="Room"/>.</summary>
+    /// <summary>Processes the bytes that were read into <see cref="FreeBuffer"/>.</summary>
     /// <param name="length">Number of bytes read.</param>
     /// <param name="take">Called for each complete entry.</param>
     /// <exception cref="EngineException">The data is not valid container output.</exception>
-    public void Take(int length, EntryTaker take)
+    public void Take(int length, EntryHandler take)
     {
         _length += length;
         var at = isTerminal ? TakeLines(take) : TakeFrames(take);
@@ -48,7 +48,7 @@ internal sealed class LogFrames(bool isTerminal = false)
     /// Called at the end of the stream. The last output of a terminal may lack a newline, for example a prompt.
     /// </summary>
     /// <param name="take">Called for that output if its timestamp is complete.</param>
-    public void End(EntryTaker take)
+    public void End(EntryHandler take)
     {
         if (isTerminal && _bytes.AsSpan(0, _length).Contains((byte)' '))
         {
@@ -58,7 +58,7 @@ internal sealed class LogFrames(bool isTerminal = false)
     }
 
     /// <returns>The number of bytes consumed.</returns>
-    private int TakeLines(EntryTaker take)
+    private int TakeLines(EntryHandler take)
     {
         var at = 0;
         while (_bytes.AsSpan(at, _length - at).IndexOf((byte)'\n') is >= 0 and var size)
@@ -70,7 +70,7 @@ internal sealed class LogFrames(bool isTerminal = false)
             at += size + 1;
         }
 
-        if (_length - at > MostEntryBytes)
+        if (_length - at > MaxEntryBytes)
         {
             // A program that keeps redrawing one line, such as a progress bar, never ends it. Emit what there is, and keep the
             // timestamp for the rest of the entry.
@@ -81,24 +81,24 @@ internal sealed class LogFrames(bool isTerminal = false)
         return at;
     }
 
-    private int TakeFrames(EntryTaker take)
+    private int TakeFrames(EntryHandler take)
     {
         var at = 0;
-        while (_length - at >= HeadBytes)
+        while (_length - at >= HeaderBytes)
         {
-            var size = BinaryPrimitives.ReadInt32BigEndian(_bytes.AsSpan(at + LengthAt));
-            if (size is < 0 or > MostEntryBytes)
+            var size = BinaryPrimitives.ReadInt32BigEndian(_bytes.AsSpan(at + LengthOffset));
+            if (size is < 0 or > MaxEntryBytes)
             {
                 throw new EngineException($"The container engine announced an entry of {size} bytes in the output of a container.");
             }
 
-            if (_length - at - HeadBytes < size)
+            if (_length - at - HeaderBytes < size)
             {
                 break;
             }
 
-            take(_bytes[at] == ErrorStream ? "stderr" : "stdout", _bytes.AsSpan(at + HeadBytes, size));
-            at += HeadBytes + size;
+            take(_bytes[at] == ErrorStream ? "stderr" : "stdout", _bytes.AsSpan(at + HeaderBytes, size));
+            at += HeaderBytes + size;
         }
 
         return at;
@@ -107,4 +107,4 @@ internal sealed class LogFrames(bool isTerminal = false)
 
 /// <param name="stream">stdout or stderr.</param>
 /// <param name="entry">The output. In a log stream it is preceded by a timestamp and a space.</param>
-internal delegate void EntryTaker(string stream, ReadOnlySpan<byte> entry);
+internal delegate void EntryHandler(string stream, ReadOnlySpan<byte> entry);

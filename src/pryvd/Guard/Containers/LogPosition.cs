@@ -15,10 +15,10 @@ internal sealed class LogPosition(string path, TimeProvider clock)
 
     // In UTC, as 2026-01-31T12:00:00.123456789. Strings of equal length sort chronologically.
     private string _time = "";
-    private int _taken;
+    private int _copiedAtTime;
 
     // Number of entries in the current read that an earlier read has already copied.
-    private int _known;
+    private int _toSkip;
 
     /// <summary>The 'since' value for the engine, in seconds since 1970.</summary>
     public long Since => _time.Length == 0 ? 0 : SecondOf(_time).ToUnixTimeSeconds();
@@ -29,7 +29,7 @@ internal sealed class LogPosition(string path, TimeProvider clock)
         if (File.Exists(path) && File.ReadAllText(path).Split(' ') is [{ Length: SecondCharacters or TimeCharacters } time, var taken]
             && DateTime.TryParse(time, CultureInfo.InvariantCulture, out _) && int.TryParse(taken, NumberStyles.None, CultureInfo.InvariantCulture, out var count))
         {
-            (_time, _taken) = (time, count);
+            (_time, _copiedAtTime) = (time, count);
         }
 
         // Guards of version 0.2 treated podman's local times as UTC.
@@ -42,28 +42,28 @@ internal sealed class LogPosition(string path, TimeProvider clock)
     }
 
     /// <summary>Called before each read, which restarts at the saved timestamp.</summary>
-    public void Begin() => _known = _taken;
+    public void BeginRead() => _toSkip = _copiedAtTime;
 
     /// <summary>Counts an entry. Returns false if it has already been copied.</summary>
     /// <param name="time">In RFC 3339 format, in any time zone.</param>
     public bool IsNew(ReadOnlySpan<byte> time)
     {
         var now = InUtc(Encoding.ASCII.GetString(time));
-        var order = string.CompareOrdinal(now, 0, _time, 0, _time.Length);
-        if (_known > 0 && order <= 0)
+        var comparison = string.CompareOrdinal(now, 0, _time, 0, _time.Length);
+        if (_toSkip > 0 && comparison <= 0)
         {
-            _known -= order == 0 ? 1 : 0;
+            _toSkip -= comparison == 0 ? 1 : 0;
             return false;
         }
 
         // Docker repeats entries when it rotates its log file. An older timestamp is a new entry only if the clock was set back.
-        if (order < 0 && time.Length > SecondCharacters + 1 && time[SecondCharacters] == '.' && SecondOf(_time) <= clock.GetUtcNow())
+        if (comparison < 0 && time.Length > SecondCharacters + 1 && time[SecondCharacters] == '.' && SecondOf(_time) <= clock.GetUtcNow())
         {
             return false;
         }
 
-        _known = 0;
-        (_time, _taken) = (now, order == 0 && _time.Length == now.Length ? _taken + 1 : 1);
+        _toSkip = 0;
+        (_time, _copiedAtTime) = (now, comparison == 0 && _time.Length == now.Length ? _copiedAtTime + 1 : 1);
         return true;
     }
 
@@ -76,9 +76,9 @@ internal sealed class LogPosition(string path, TimeProvider clock)
         try
         {
             using var file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.Read, bufferSize: 0);
-            file.Write(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{_time} {_taken:D10}")));
+            file.Write(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{_time} {_copiedAtTime:D10}")));
         }
-        catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
             // The disk is full. The next chunk of output retries.
         }

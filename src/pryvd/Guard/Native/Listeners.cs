@@ -18,8 +18,8 @@ internal static class Listeners
     /// Finds a process that listens on the port and started before the given time. Returns null if nothing listens, or if a
     /// process that started later listens too, in which case the port is the instance's own.
     /// </summary>
-    /// <param name="ticks">Start time as in <see cref="ProcessFacts"/>.</param>
-    public static int? Before(int port, long ticks)
+    /// <param name="ticks">Start time as in <see cref="ProcessStat"/>.</param>
+    public static int? FindOlderListener(int port, long ticks)
     {
         var sockets = SocketsOf(port);
         if (sockets.Count == 0)

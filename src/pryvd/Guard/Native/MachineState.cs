@@ -3,20 +3,20 @@ namespace Pryvd.Guard.Native;
 /// <summary>Tells whether this machine is shutting down.</summary>
 internal static class MachineState
 {
-    private const int PatienceMs = 5_000;
+    private const int TimeoutMs = 5_000;
     private const int FirstProcess = 1;
     private const string Systemd = "/run/systemd/system";
-    private static readonly string[] _programs = ["/usr/bin/systemctl", "/bin/systemctl"];
+    private static readonly string[] _systemctlPaths = ["/usr/bin/systemctl", "/bin/systemctl"];
 
     /// <summary>
     /// True if systemd is powering off, halting, rebooting or running kexec, or if this is PID 1 of a container, which ends with
     /// it. False if this cannot be determined.
     /// </summary>
-    public static bool IsEnding() => Environment.ProcessId == FirstProcess
-        || (Directory.Exists(Systemd) && _programs.FirstOrDefault(File.Exists) is { } program && Ask(program) == "stopping");
+    public static bool IsShuttingDown() => Environment.ProcessId == FirstProcess
+        || (Directory.Exists(Systemd) && _systemctlPaths.FirstOrDefault(File.Exists) is { } systemctl && QuerySystemState(systemctl) == "stopping");
 
     // Uses systemctl, which can reach systemd without the system bus.
-    private static string Ask(string program)
+    private static string QuerySystemState(string systemctl)
     {
         var ends = new int[2];
         if (Sys.Pipe(ends, Sys.CloseOnExec) != 0)
@@ -27,11 +27,11 @@ internal static class MachineState
         try
         {
             using var action = new SpawnAction("/dev/null", ends[1], NullDevice.Descriptor);
-            using var arguments = new NativeStrings([program, "is-system-running"]);
+            using var arguments = new NativeStrings([systemctl, "is-system-running"]);
             using var environment = new NativeStrings([]);
-            var error = action.Spawn(program, arguments, environment, out var pid);
+            var error = action.Spawn(systemctl, arguments, environment, out var pid);
             _ = Sys.Close(ends[1]);
-            return error == 0 ? Answer(pid, ends[0]) : "";
+            return error == 0 ? ReadOutput(pid, ends[0]) : "";
         }
         finally
         {
@@ -39,13 +39,13 @@ internal static class MachineState
         }
     }
 
-    private static string Answer(int pid, int pipe)
+    private static string ReadOutput(int pid, int pipe)
     {
         using var process = ProcessHandle.Open(pid);
-        var words = FirstWords.Read(pipe, PatienceMs);
+        var output = FirstLineReader.Read(pipe, TimeoutMs);
         _ = Sys.Kill(pid, PosixSignals.Kill);
-        _ = process?.EndsWithin(PatienceMs);
+        _ = process?.WaitForExit(TimeoutMs);
         process?.Reap();
-        return words;
+        return output;
     }
 }

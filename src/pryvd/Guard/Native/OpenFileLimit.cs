@@ -6,19 +6,19 @@ namespace Pryvd.Guard.Native;
 /// </summary>
 internal static class OpenFileLimit
 {
-    private const int Files = 7;
-    private const ulong AtLogin = 1024;
-    private static readonly string[] _setters = ["/usr/bin/prlimit", "/bin/prlimit"];
+    private const int NoFileResource = 7;
+    private const ulong LoginSoftLimit = 1024;
+    private static readonly string[] _prlimitPaths = ["/usr/bin/prlimit", "/bin/prlimit"];
 
     /// <summary>
     /// Lowers the limit of a short command that has just started. A wrapper process would double the cost of a check. On a busy
     /// machine the command may briefly run with the guard's limit, which rarely matters.
     /// </summary>
-    public static void GiveTo(int command)
+    public static void ApplyTo(int pid)
     {
-        if (Sys.GetLimits(Files, out var own) == 0)
+        if (Sys.GetLimits(NoFileResource, out var own) == 0)
         {
-            _ = Sys.SetLimitsOf(command, Files, own with { Soft = Math.Min(AtLogin, own.Hard) }, 0);
+            _ = Sys.SetLimitsOf(pid, NoFileResource, own with { Soft = Math.Min(LoginSoftLimit, own.Hard) }, 0);
         }
     }
 
@@ -26,7 +26,7 @@ internal static class OpenFileLimit
     /// The command prefix for an instance: prlimit (util-linux) sets its own limit and then execs the program. posix_spawn cannot
     /// set limits, and the guard's limits apply to all its threads. Without prlimit, the program inherits the guard's limit.
     /// </summary>
-    public static IReadOnlyList<string> AsAtLogin { get; } = _setters.FirstOrDefault(File.Exists) is { } setter && Sys.GetLimits(Files, out var own) == 0
-        ? [setter, $"--nofile={Math.Min(AtLogin, own.Hard)}:"]
+    public static IReadOnlyList<string> WrapperCommand { get; } = _prlimitPaths.FirstOrDefault(File.Exists) is { } prlimit && Sys.GetLimits(NoFileResource, out var own) == 0
+        ? [prlimit, $"--nofile={Math.Min(LoginSoftLimit, own.Hard)}:"]
         : [];
 }

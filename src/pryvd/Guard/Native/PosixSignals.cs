@@ -6,8 +6,8 @@ internal static class PosixSignals
     public const int HangUp = 1;
     public const int Kill = 9;
     public const int Terminate = 15;
-    public const int GoOn = 18;
-    public const int StandStill = 19;
+    public const int Continue = 18;
+    public const int Stop = 19;
     public const int Highest = 64;
 
     // Real-time signals 32 and 33 are reserved for the C library's threads.

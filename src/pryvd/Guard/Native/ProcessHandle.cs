@@ -7,15 +7,15 @@ namespace Pryvd.Guard.Native;
 /// </summary>
 internal sealed class ProcessHandle : IDisposable
 {
-    private const nint OpenNumber = 434;
+    private const nint PidfdOpenSyscall = 434;
     private const int ById = 1;
     private const int NoHang = 1;
-    private const int Ended = 4;
-    private const int LeaveIt = 0x1000000;
+    private const int Exited = 4;
+    private const int NoWait = 0x1000000;
     private const int SignalInfoBytes = 128;
-    private const int CodeAt = 8;
-    private const int PidAt = 16;
-    private const int StatusAt = 24;
+    private const int CodeOffset = 8;
+    private const int PidOffset = 16;
+    private const int StatusOffset = 24;
     private const int CodeExited = 1;
 
     private ProcessHandle(int pid, int descriptor) => (Pid, Descriptor) = (pid, descriptor);
@@ -27,7 +27,7 @@ internal sealed class ProcessHandle : IDisposable
     /// <summary>Null when there is no such process.</summary>
     public static ProcessHandle? Open(int pid)
     {
-        var descriptor = (int)Sys.Call(OpenNumber, pid, 0);
+        var descriptor = (int)Sys.Call(PidfdOpenSyscall, pid, 0);
         if (descriptor >= 0)
         {
             return new ProcessHandle(pid, descriptor);
@@ -42,17 +42,17 @@ internal sealed class ProcessHandle : IDisposable
     }
 
     /// <summary>Returns whether the process exited within the timeout.</summary>
-    public bool EndsWithin(int milliseconds)
+    public bool WaitForExit(int milliseconds)
     {
-        Sys.PollItem[] items = [new() { Descriptor = Descriptor, Wanted = Sys.Readable }];
-        return Sys.PollThrough(items, milliseconds) > 0;
+        Sys.PollItem[] items = [new() { Descriptor = Descriptor, Events = Sys.Readable }];
+        return Sys.PollUninterrupted(items, milliseconds) > 0;
     }
 
     /// <summary>Reads a child's exit status without reaping it, so that its pid is not reused.</summary>
-    public (int? ExitCode, int Signal)? PeekEnd() => Wait(Ended | NoHang | LeaveIt);
+    public (int? ExitCode, int Signal)? PeekExit() => Wait(Exited | NoHang | NoWait);
 
     /// <summary>Reaps a child that has exited.</summary>
-    public void Reap() => Wait(Ended | NoHang);
+    public void Reap() => Wait(Exited | NoHang);
 
     public void Dispose()
     {
@@ -66,12 +66,12 @@ internal sealed class ProcessHandle : IDisposable
     private (int? ExitCode, int Signal)? Wait(int options)
     {
         var info = new byte[SignalInfoBytes];
-        if (Sys.Wait(ById, Pid, info, options) != 0 || BitConverter.ToInt32(info, PidAt) == 0)
+        if (Sys.Wait(ById, Pid, info, options) != 0 || BitConverter.ToInt32(info, PidOffset) == 0)
         {
             return null;
         }
 
-        var status = BitConverter.ToInt32(info, StatusAt);
-        return BitConverter.ToInt32(info, CodeAt) == CodeExited ? (status, 0) : (null, status);
+        var status = BitConverter.ToInt32(info, StatusOffset);
+        return BitConverter.ToInt32(info, CodeOffset) == CodeExited ? (status, 0) : (null, status);
     }
 }

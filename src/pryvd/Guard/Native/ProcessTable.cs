@@ -13,7 +13,7 @@ internal static class ProcessTable
     public static string BootId { get; } = File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
 
     /// <summary>Null when there is no such process, or only a zombie.</summary>
-    public static ProcessFacts? Find(int pid)
+    public static ProcessStat? Find(int pid)
     {
         try
         {
@@ -57,19 +57,19 @@ internal static class ProcessTable
     }
 
     /// <summary>Returns all live processes.</summary>
-    public static IEnumerable<(int Pid, ProcessFacts Facts)> All()
+    public static IEnumerable<(int Pid, ProcessStat Facts)> All()
     {
         foreach (var pid in Pids())
         {
-            if (Find(pid) is { } facts)
+            if (Find(pid) is { } stat)
             {
-                yield return (pid, facts);
+                yield return (pid, stat);
             }
         }
     }
 
     /// <summary>Returns the executable that the process currently runs, or null if it cannot be read.</summary>
-    public static string? ProgramOf(int pid)
+    public static string? ExecutableOf(int pid)
     {
         try
         {
@@ -85,7 +85,7 @@ internal static class ProcessTable
     /// Whether all threads of the process are stopped, by SIGSTOP or a debugger, or have exited. A thread that waits for the disk
     /// stops only when its I/O completes.
     /// </summary>
-    public static bool StandsStill(int pid)
+    public static bool IsStopped(int pid)
     {
         try
         {
@@ -127,7 +127,7 @@ internal static class ProcessTable
     /// Whether the process exists and neither handles nor ignores the signal. False for SIGKILL and SIGSTOP, because there is no
     /// handler to wait for.
     /// </summary>
-    public static bool EndsBy(int pid, int signal)
+    public static bool HasDefaultAction(int pid, int signal)
     {
         const int stop = 19;
         try
@@ -142,13 +142,13 @@ internal static class ProcessTable
         }
     }
 
-    private static ProcessFacts? Parse(string stat)
+    private static ProcessStat? Parse(string stat)
     {
         // The command name is in parentheses and may contain any character.
         var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
         return fields[0] is "Z" or "X"
             ? null
-            : new ProcessFacts(
+            : new ProcessStat(
                 int.Parse(fields[1], CultureInfo.InvariantCulture),
                 int.Parse(fields[2], CultureInfo.InvariantCulture),
                 int.Parse(fields[3], CultureInfo.InvariantCulture),
@@ -182,10 +182,10 @@ internal static class ProcessTable
         {
             using var file = new FileStream($"/proc/{pid}/environ", FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
             using var content = new MemoryStream();
-            var piece = new byte[16 << 10];
-            while (content.Length < EnvironmentLimit && file.Read(piece) is var length and > 0)
+            var chunk = new byte[16 << 10];
+            while (content.Length < EnvironmentLimit && file.Read(chunk) is var length and > 0)
             {
-                content.Write(piece, 0, length);
+                content.Write(chunk, 0, length);
             }
 
             return content.ToArray();
@@ -201,4 +201,4 @@ internal static class ProcessTable
 /// <param name="Parent">The current parent, which may have adopted the process.</param>
 /// <param name="Group">The process group.</param>
 /// <param name="StartTicks">Start time in clock ticks since boot.</param>
-internal sealed record ProcessFacts(int Parent, int Group, int Session, long StartTicks);
+internal sealed record ProcessStat(int Parent, int Group, int Session, long StartTicks);

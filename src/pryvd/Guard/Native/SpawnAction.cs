@@ -29,8 +29,8 @@ internal sealed class SpawnAction : IDisposable
     }
 
     /// <summary>Starts the process. Returns 0 on success, otherwise the error number.</summary>
-    public int Spawn(string program, NativeStrings arguments, NativeStrings environment, out int pid) =>
-        Spawn(out pid, program, _files, _attributes, arguments.Pointer, environment.Pointer);
+    public int Spawn(string executable, NativeStrings arguments, NativeStrings environment, out int pid) =>
+        Spawn(out pid, executable, _files, _attributes, arguments.Pointer, environment.Pointer);
 
     public void Dispose()
     {

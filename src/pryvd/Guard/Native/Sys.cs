@@ -24,7 +24,7 @@ internal static class Sys
 
     public const short Readable = 1;
     public const short Writable = 4;
-    public const short Gone = 8 | 16 | 32;
+    public const short Closed = 8 | 16 | 32;
 
     private const string Library = "libc";
 
@@ -32,8 +32,8 @@ internal static class Sys
     public struct PollItem
     {
         public int Descriptor;
-        public short Wanted;
-        public short Seen;
+        public short Events;
+        public short ReturnedEvents;
     }
 
     [StructLayout(LayoutKind.Sequential)]
@@ -172,16 +172,16 @@ internal static class Sys
     public static extern nint Send(int socket, in byte buffer, nint count, int flags);
 
     /// <summary>Polls for the full timeout, retrying when a signal such as SIGCHLD interrupts the call.</summary>
-    public static int PollThrough(PollItem[] items, int timeoutMs)
+    public static int PollUninterrupted(PollItem[] items, int timeoutMs)
     {
         var deadline = BootClock.NowMs() + timeoutMs;
         while (true)
         {
-            var left = Math.Max(0, deadline - BootClock.NowMs());
-            var seen = Poll(items, (nuint)items.Length, (int)left);
-            if (seen >= 0 || Marshal.GetLastPInvokeError() != Interrupted)
+            var remainingMs = Math.Max(0, deadline - BootClock.NowMs());
+            var ready = Poll(items, (nuint)items.Length, (int)remainingMs);
+            if (ready >= 0 || Marshal.GetLastPInvokeError() != Interrupted)
             {
-                return seen;
+                return ready;
             }
         }
     }

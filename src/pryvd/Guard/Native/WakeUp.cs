@@ -10,7 +10,7 @@ internal sealed class WakeUp : IDisposable
         ? counter
         : throw new GuardException($"An eventfd could not be created: {Sys.LastError()}.");
 
-    public void Ring() => _ = Sys.Write(Descriptor, _one, _one.Length);
+    public void Signal() => _ = Sys.Write(Descriptor, _one, _one.Length);
 
     public void Clear() => _ = Sys.Read(Descriptor, _count, _count.Length);
 

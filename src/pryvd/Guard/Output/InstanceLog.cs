@@ -38,7 +38,7 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
     public int Writers { get; set; }
 
     /// <summary>Whether lines were lost and the loss has not been logged yet.</summary>
-    public bool OwesWord => _lost > 0;
+    public bool HasUnreportedLoss => _lost > 0;
 
     public void Add(string stream, ReadOnlySpan<byte> text, DateTimeOffset now)
     {
@@ -56,7 +56,7 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
     /// <summary>
     /// Writes a separator between two runs, so that the output of the previous run is not mistaken for that of the new one.
     /// </summary>
-    public void Begin(DateTimeOffset now)
+    public void MarkRunStart(DateTimeOffset now)
     {
         if (IsOpen() && (_size > 0 || LogFolder.Older(folder).Count > 0))
         {
@@ -68,7 +68,7 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
     /// <summary>Writes the pending lines, either all or none.</summary>
     public void Flush(DateTimeOffset now)
     {
-        if (_lost > 0 && !TryOweNothing(now))
+        if (_lost > 0 && !TryWriteWithLossNotice(now))
         {
             Lose(_reason);
         }
@@ -96,11 +96,11 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
         _reason = reason;
     }
 
-    private bool TryOweNothing(DateTimeOffset now)
+    private bool TryWriteWithLossNotice(DateTimeOffset now)
     {
         var time = now.UtcDateTime.ToString(TimeFormat, System.Globalization.CultureInfo.InvariantCulture);
-        var word = Encoding.UTF8.GetBytes($"{time} {OwnStream} {_lost} lines lost before this: {_reason}\n");
-        if (!TryWrite([.. word, .. _pending.WrittenSpan]))
+        var notice = Encoding.UTF8.GetBytes($"{time} {OwnStream} {_lost} lines lost before this: {_reason}\n");
+        if (!TryWrite([.. notice, .. _pending.WrittenSpan]))
         {
             return false;
         }
@@ -163,7 +163,7 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
     private bool IsDeleted()
     {
         using var file = new SafeFileHandle(_file, ownsHandle: false);
-        return FileFacts.Of(file).Links == 0;
+        return FileStat.FromHandle(file).Links == 0;
     }
 
     // If renaming fails, the current file keeps growing. Nothing is lost, and the next write tries again.

@@ -9,10 +9,10 @@ namespace Pryvd.Guard.Output;
 internal sealed class OutputPump : IDisposable
 {
     private const int BufferBytes = 64 << 10;
-    private const int DebtPaceMs = 1_000;
+    private const int LossRetryIntervalMs = 1_000;
 
-    private readonly Lock _turn = new();
-    private readonly Queue<Action> _orders = new();
+    private readonly Lock _lock = new();
+    private readonly Queue<Action> _actions = new();
     private readonly WakeUp _wake = new();
     private readonly List<RunOutput> _outputs = [];
     private readonly Dictionary<string, InstanceLog> _logs = [];
@@ -31,17 +31,17 @@ internal sealed class OutputPump : IDisposable
     }
 
     /// <summary>Marks the start of a new run in the log.</summary>
-    public void Begin(LogPlace place) => Order(() =>
+    public void BeginRun(LogDestination destination) => Post(() =>
     {
-        var log = LogOf(place);
+        var log = LogOf(destination);
         log.Writers++;
-        log.Begin(_time.GetUtcNow());
+        log.MarkRunStart(_time.GetUtcNow());
         Release(log);
     });
 
-    public void Add(RunKey run, OutputPipes pipes, LogPlace place) => Order(() =>
+    public void Add(RunKey run, OutputPipes pipes, LogDestination destination) => Post(() =>
     {
-        var log = LogOf(place);
+        var log = LogOf(destination);
         log.Writers++;
         _outputs.Add(new RunOutput(run, pipes.Output, "stdout", log));
         _outputs.Add(new RunOutput(run, pipes.Error, "stderr", log));
@@ -49,7 +49,7 @@ internal sealed class OutputPump : IDisposable
     });
 
     /// <summary>Handles the end of a run: reads the rest of its pipes, then closes and removes them.</summary>
-    public void Finish(RunKey run, OutputPipes pipes) => Order(() =>
+    public void Finish(RunKey run, OutputPipes pipes) => Post(() =>
     {
         var ended = _outputs.FindAll(o => o.Run == run);
         foreach (var output in ended)
@@ -64,23 +64,23 @@ internal sealed class OutputPump : IDisposable
     });
 
     /// <summary>Opens a log for lines that do not come through pipes, such as container output.</summary>
-    public void Open(LogPlace place) => Order(() => LogOf(place).Writers++);
+    public void Open(LogDestination destination) => Post(() => LogOf(destination).Writers++);
 
     /// <summary>
     /// Writes lines that do not come through pipes. Blocks until they are written, so that the reader goes no faster than the
     /// disk.
     /// </summary>
-    /// <param name="noted">Called right after the write. If the guard is killed before that, the lines may be written
+    /// <param name="onWritten">Called right after the write. If the guard is killed before that, the lines may be written
     /// twice.</param>
-    public void Write(LogPlace place, IReadOnlyList<OutputLine> lines, Action noted)
+    public void Write(LogDestination destination, IReadOnlyList<OutputLine> lines, Action onWritten)
     {
         using var written = new ManualResetEventSlim();
-        Order(() =>
+        Post(() =>
         {
             try
             {
-                Write(LogOf(place), lines);
-                noted();
+                Write(LogOf(destination), lines);
+                onWritten();
             }
             finally
             {
@@ -90,24 +90,24 @@ internal sealed class OutputPump : IDisposable
         written.Wait();
     }
 
-    public void Close(LogPlace place) => Order(() => Release(LogOf(place)));
+    public void Close(LogDestination destination) => Post(() => Release(LogOf(destination)));
 
     /// <summary>Reads what is currently in the pipes and stops the thread.</summary>
     public void Dispose()
     {
-        Order(() => _isClosed = true);
+        Post(() => _isClosed = true);
         _thread.Join();
         _wake.Dispose();
     }
 
-    private void Order(Action order)
+    private void Post(Action action)
     {
-        lock (_turn)
+        lock (_lock)
         {
-            _orders.Enqueue(order);
+            _actions.Enqueue(action);
         }
 
-        _wake.Ring();
+        _wake.Signal();
     }
 
     private void Run()
@@ -115,9 +115,9 @@ internal sealed class OutputPump : IDisposable
         while (!_isClosed)
         {
             Wait();
-            Obey();
-            _log.GoOnAfter("copying output", PumpReady);
-            _log.GoOnAfter("reporting lost output", SettleDebts);
+            RunActions();
+            _log.RunGuarded("copying output", PumpReady);
+            _log.RunGuarded("reporting lost output", ReportLostLines);
         }
 
         foreach (var log in _logs.Values)
@@ -130,26 +130,26 @@ internal sealed class OutputPump : IDisposable
     {
         if (_items.Length == 0)
         {
-            _items = [new() { Descriptor = _wake.Descriptor, Wanted = Sys.Readable }, .. _outputs.Select(o => new Sys.PollItem { Descriptor = o.Descriptor, Wanted = Sys.Readable })];
+            _items = [new() { Descriptor = _wake.Descriptor, Events = Sys.Readable }, .. _outputs.Select(o => new Sys.PollItem { Descriptor = o.Descriptor, Events = Sys.Readable })];
         }
 
-        _ = Sys.Poll(_items, (nuint)_items.Length, _logs.Values.Any(l => l.OwesWord) ? DebtPaceMs : -1);
+        _ = Sys.Poll(_items, (nuint)_items.Length, _logs.Values.Any(l => l.HasUnreportedLoss) ? LossRetryIntervalMs : -1);
     }
 
-    private void Obey()
+    private void RunActions()
     {
         _wake.Clear();
-        while (Next() is { } order)
+        while (Next() is { } action)
         {
-            _log.GoOnAfter("an output request", order);
+            _log.RunGuarded("an output request", action);
         }
     }
 
     private Action? Next()
     {
-        lock (_turn)
+        lock (_lock)
         {
-            return _orders.TryDequeue(out var order) ? order : null;
+            return _actions.TryDequeue(out var action) ? action : null;
         }
     }
 
@@ -159,7 +159,7 @@ internal sealed class OutputPump : IDisposable
         var now = _time.GetUtcNow();
         for (var i = 1; i < _items.Length; i++)
         {
-            if (_items[i].Seen != 0 && _outputs[i - 1].Pump(_buffer, now))
+            if (_items[i].ReturnedEvents != 0 && _outputs[i - 1].Pump(_buffer, now))
             {
                 _outputs[i - 1].Log.Flush(now);
             }
@@ -177,9 +177,9 @@ internal sealed class OutputPump : IDisposable
         log.Flush(now);
     }
 
-    private void SettleDebts()
+    private void ReportLostLines()
     {
-        foreach (var log in _logs.Values.Where(l => l.OwesWord))
+        foreach (var log in _logs.Values.Where(l => l.HasUnreportedLoss))
         {
             log.Flush(_time.GetUtcNow());
         }
@@ -188,9 +188,9 @@ internal sealed class OutputPump : IDisposable
     // A process that escaped from the group may write forever, so read no more than a pipe can hold.
     private void Drain(RunOutput output)
     {
-        const int mostRounds = 32;
+        const int maxRounds = 32;
         var now = _time.GetUtcNow();
-        for (var round = 0; round < mostRounds && output.Pump(_buffer, now); round++)
+        for (var round = 0; round < maxRounds && output.Pump(_buffer, now); round++)
         {
             output.Log.Flush(now);
         }
@@ -199,11 +199,11 @@ internal sealed class OutputPump : IDisposable
         output.Log.Flush(now);
     }
 
-    private InstanceLog LogOf(LogPlace place)
+    private InstanceLog LogOf(LogDestination destination)
     {
-        if (!_logs.TryGetValue(place.Folder, out var log))
+        if (!_logs.TryGetValue(destination.Folder, out var log))
         {
-            _logs[place.Folder] = log = new InstanceLog(place.Folder, place.FileBytes, place.Files);
+            _logs[destination.Folder] = log = new InstanceLog(destination.Folder, destination.FileBytes, destination.Files);
         }
 
         return log;
@@ -220,7 +220,7 @@ internal sealed class OutputPump : IDisposable
 }
 
 /// <summary>Where a run's output goes, and how much of it is kept.</summary>
-internal sealed record LogPlace(string Folder, long FileBytes, int Files);
+internal sealed record LogDestination(string Folder, long FileBytes, int Files);
 
 /// <param name="Stream">stdout or stderr.</param>
 /// <param name="Text">Without the line ending.</param>

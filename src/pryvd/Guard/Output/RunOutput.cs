@@ -5,7 +5,7 @@ namespace Pryvd.Guard.Output;
 /// <summary>Copies one output stream of a run from its pipe to the log.</summary>
 internal sealed class RunOutput(RunKey run, int descriptor, string stream, InstanceLog log)
 {
-    private readonly LineCutter _lines = new();
+    private readonly LineSplitter _lines = new();
 
     public RunKey Run => run;
 

@@ -8,7 +8,7 @@ namespace Pryvd.Guard.Serving;
 /// <summary>One connection to the guard's socket. It never blocks, and a caller that does not read its messages is disconnected.</summary>
 internal sealed class GuardCaller(int descriptor) : IDisposable
 {
-    private const int MostUnread = 4 << 20;
+    private const int MaxUnreadBytes = 4 << 20;
     private const int NoSignal = 0x4000;
 
     private readonly Queue<byte[]> _out = new();
@@ -45,9 +45,9 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
     /// <exception cref="GuardException">The caller is not reading its messages.</exception>
     public void Send(GuardReply reply)
     {
-        var frame = GuardFrames.Of(reply);
+        var frame = GuardFrames.Encode(reply);
         _unread += frame.Length;
-        if (_unread > MostUnread && _out.Count > 0)
+        if (_unread > MaxUnreadBytes && _out.Count > 0)
         {
             throw new GuardException($"{_unread} bytes were left unread.");
         }
@@ -106,11 +106,11 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
     {
         if (_received == _in.Length)
         {
-            Array.Resize(ref _in, Math.Min(_in.Length * 2, GuardFrames.HeaderBytes + GuardFrames.MostBytes));
+            Array.Resize(ref _in, Math.Min(_in.Length * 2, GuardFrames.HeaderBytes + GuardFrames.MaxMessageBytes));
         }
 
-        var piece = new byte[_in.Length - _received];
-        var length = Sys.Read(descriptor, piece, piece.Length);
+        var chunk = new byte[_in.Length - _received];
+        var length = Sys.Read(descriptor, chunk, chunk.Length);
         if (length == 0)
         {
             throw new GuardException("The caller closed the connection.");
@@ -122,7 +122,7 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
             return;
         }
 
-        piece.AsSpan(0, (int)length).CopyTo(_in.AsSpan(_received));
+        chunk.AsSpan(0, (int)length).CopyTo(_in.AsSpan(_received));
         _received += (int)length;
     }
 }

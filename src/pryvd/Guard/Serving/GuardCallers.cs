@@ -3,10 +3,10 @@ using Pryv.Internal.V1;
 namespace Pryvd.Guard.Serving;
 
 /// <summary>All connections to the guard. At the limit the oldest is closed, so that a new daemon can always connect.</summary>
-/// <param name="gone">Called for each caller that is disconnected.</param>
-internal sealed class GuardCallers(GuardCalls calls, Action<GuardCaller> gone, GuardLog log) : IDisposable
+/// <param name="onDisconnected">Called for each caller that is disconnected.</param>
+internal sealed class GuardCallers(GuardCalls calls, Action<GuardCaller> onDisconnected, GuardLog log) : IDisposable
 {
-    private const int Most = 16;
+    private const int MaxCallers = 16;
 
     private readonly List<GuardCaller> _callers = [];
 
@@ -14,7 +14,7 @@ internal sealed class GuardCallers(GuardCalls calls, Action<GuardCaller> gone, G
 
     public void Add(int connection)
     {
-        if (_callers.Count == Most)
+        if (_callers.Count == MaxCallers)
         {
             Drop(_callers[0], "there are too many connections, and this is the oldest");
         }
@@ -46,16 +46,16 @@ internal sealed class GuardCallers(GuardCalls calls, Action<GuardCaller> gone, G
     public void Flush(GuardCaller caller) => OrDrop(caller, caller.Flush);
 
     /// <summary>Notifies all watching callers that a run has ended.</summary>
-    public void TellEnd(GuardRun ended) => Tell(new GuardReply { Ended = ended });
+    public void NotifyEnded(GuardRun ended) => Broadcast(new GuardReply { Ended = ended });
 
     /// <summary>Notifies all watching callers that a live run has changed.</summary>
-    public void TellChange(GuardRun changed) => Tell(new GuardReply { Changed = changed });
+    public void NotifyChanged(GuardRun changed) => Broadcast(new GuardReply { Changed = changed });
 
-    private void Tell(GuardReply news)
+    private void Broadcast(GuardReply notification)
     {
         foreach (var caller in _callers.Where(c => c.Watches).ToList())
         {
-            OrDrop(caller, () => caller.Send(news));
+            OrDrop(caller, () => caller.Send(notification));
         }
     }
 
@@ -84,8 +84,8 @@ internal sealed class GuardCallers(GuardCalls calls, Action<GuardCaller> gone, G
         if (_callers.Remove(caller))
         {
             caller.Dispose();
-            gone(caller);
-            log.Say($"a connection was closed: {reason}");
+            onDisconnected(caller);
+            log.Log($"a connection was closed: {reason}");
         }
     }
 }

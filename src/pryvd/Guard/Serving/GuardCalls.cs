@@ -5,9 +5,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Serving;
 
 /// <summary>Carries out requests.</summary>
-internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerCommands inside, Holds holds, string release, GuardLog log)
+internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerCommands containerCommands, InstanceFreezer freezer, string release, GuardLog log)
 {
-    private const string AnotherProgram = "another program of the instance was started";
+    private const string AnotherStartReason = "another program of the instance was started";
 
     /// <summary>Returns null for requests with a deferred reply: commands, freezes and unit starts.</summary>
     public GuardReply? Answer(GuardRequest request, GuardCaller caller)
@@ -23,14 +23,14 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
             reply.Id = request.Id;
             return reply;
         }
-        catch (GuardException refusal)
+        catch (GuardException rejection)
         {
-            return new GuardReply { Id = request.Id, Refusal = GuardRefusals.Of(refusal) };
+            return new GuardReply { Id = request.Id, Refusal = GuardRejections.ToProto(rejection) };
         }
         catch (Exception failure)
         {
             // Keep going, because the other requests of this batch must be answered too, and they may include lease renewals.
-            log.Say($"a request failed ({request.WhatCase}); the guard continues: {failure}");
+            log.Log($"a request failed ({request.WhatCase}); the guard continues: {failure}");
             return new GuardReply { Id = request.Id, Refusal = new GuardRefusal { Message = $"Internal error in the guard (see guard.log for details): {failure.Message}" } };
         }
     }
@@ -40,16 +40,16 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
         switch (request.WhatCase)
         {
             case GuardRequest.WhatOneofCase.Command:
-                Begin(request.Command, caller, request.Id);
+                StartCommand(request.Command, caller, request.Id);
                 return true;
             case GuardRequest.WhatOneofCase.Hold:
-                holds.Begin(request.Hold, caller, request.Id);
+                freezer.Freeze(request.Hold, caller, request.Id);
                 return true;
             case GuardRequest.WhatOneofCase.LetGo:
-                holds.LetGo(caller, request.LetGo.Id, request.Id);
+                freezer.Thaw(caller, request.LetGo.Id, request.Id);
                 return true;
             case GuardRequest.WhatOneofCase.StartUnit when runs.Find(request.StartUnit.Order) is null:
-                holds.Break(request.StartUnit.Order.Component, request.StartUnit.Order.Ordinal, AnotherProgram);
+                freezer.Abort(request.StartUnit.Order.Component, request.StartUnit.Order.Ordinal, AnotherStartReason);
                 runs.StartUnit(request.StartUnit, caller, request.Id);
                 return true;
             default:
@@ -85,40 +85,40 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
                 return Watch(caller);
             case GuardRequest.WhatOneofCase.Cancel:
                 commands.Cancel(caller, request.Cancel.Id);
-                inside.Cancel(caller, request.Cancel.Id);
+                containerCommands.Cancel(caller, request.Cancel.Id);
                 return Done;
             case GuardRequest.WhatOneofCase.Signal:
                 RequireSignal(request.Signal.Signal);
                 commands.Signal(caller, request.Signal.Id, request.Signal.Signal);
-                inside.Signal(caller, request.Signal.Id, request.Signal.Signal);
+                containerCommands.Signal(caller, request.Signal.Id, request.Signal.Signal);
                 return Done;
             case GuardRequest.WhatOneofCase.Resize:
-                inside.Resize(caller, request.Resize.Id, request.Resize.Size);
+                containerCommands.Resize(caller, request.Resize.Id, request.Resize.Size);
                 return Done;
             case GuardRequest.WhatOneofCase.StopPolicy:
                 return Change(request.StopPolicy);
             case GuardRequest.WhatOneofCase.Port:
-                return new GuardReply { Stranger = runs.StrangerAt(new RunKey(request.Port.Component, request.Port.Ordinal, request.Port.Run, request.Port.Part), request.Port.Port) };
+                return new GuardReply { Stranger = runs.FindPortOwner(new RunKey(request.Port.Component, request.Port.Ordinal, request.Port.Run, request.Port.Part), request.Port.Port) };
             default:
                 throw new GuardException($"The guard (release {release}) does not know this request. Start a new guard when its leased instances may stop.");
         }
     }
 
-    private void Begin(GuardCommand command, GuardCaller caller, ulong id)
+    private void StartCommand(GuardCommand command, GuardCaller caller, ulong id)
     {
         if (command.Inside is { } run)
         {
-            inside.Begin(command, runs.ContainerOf(new RunKey(run.Component, run.Ordinal, run.Run, run.Part)), caller, id);
+            containerCommands.Start(command, runs.ContainerOf(new RunKey(run.Component, run.Ordinal, run.Run, run.Part)), caller, id);
         }
         else
         {
-            commands.Begin(command, caller, id);
+            commands.Start(command, caller, id);
         }
     }
 
-    private GuardReply Started(GuardOrder order, Func<GuardRun> start)
+    private GuardReply Started(GuardOrder startRequest, Func<GuardRun> start)
     {
-        holds.Break(order.Component, order.Ordinal, AnotherProgram);
+        freezer.Abort(startRequest.Component, startRequest.Ordinal, AnotherStartReason);
         return new GuardReply { Run = start() };
     }
 
@@ -137,7 +137,7 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
     private GuardReply Change(GuardStopPolicy policy)
     {
         RequireSignal(policy.Signal);
-        runs.SetEnding(new RunKey(policy.Component, policy.Ordinal, policy.Run, policy.Part), policy.Signal, policy.GraceMs);
+        runs.SetStopPolicy(new RunKey(policy.Component, policy.Ordinal, policy.Run, policy.Part), policy.Signal, policy.GraceMs);
         return Done;
     }
 
@@ -152,7 +152,7 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
     private GuardReply Stop(GuardStop stop)
     {
         RequireSignal(stop.Signal);
-        holds.Break(stop.Component, stop.Ordinal, "the instance was told to stop");
+        freezer.Abort(stop.Component, stop.Ordinal, "the instance was told to stop");
         runs.Stop(new RunKey(stop.Component, stop.Ordinal, stop.Run, stop.Part), stop.Signal, stop.GraceMs);
         return Done;
     }

@@ -9,7 +9,7 @@ internal static class GuardFrames
     public const int HeaderBytes = 4;
 
     /// <summary>The limit applies in both directions.</summary>
-    public const int MostBytes = 2 << 20;
+    public const int MaxMessageBytes = 2 << 20;
 
     /// <summary>Version of this program's protocol; each version adds fields to the one before.</summary>
     public const int Version = 7;
@@ -29,7 +29,7 @@ internal static class GuardFrames
     public const int WithParts = 6;
 
     /// <summary>Since this version a guard can freeze instances briefly.</summary>
-    public const int WithHolding = 7;
+    public const int WithFreezing = 7;
 
     /// <summary>Since this version commands in containers may have a terminal and a user, and commands get signals.</summary>
     public const int WithTerminals = 7;
@@ -42,7 +42,7 @@ internal static class GuardFrames
     /// <summary>Since this version commands have a standard input.</summary>
     public const int WithInput = 4;
 
-    public static byte[] Of(IMessage message)
+    public static byte[] Encode(IMessage message)
     {
         var size = message.CalculateSize();
         var frame = new byte[HeaderBytes + size];
@@ -61,6 +61,6 @@ internal static class GuardFrames
         }
 
         var length = BinaryPrimitives.ReadInt32LittleEndian(bytes);
-        return length is >= 0 and <= MostBytes ? length : throw new GuardException($"A message of {length} bytes is announced, but the limit is {MostBytes}.");
+        return length is >= 0 and <= MaxMessageBytes ? length : throw new GuardException($"A message of {length} bytes is announced, but the limit is {MaxMessageBytes}.");
     }
 }

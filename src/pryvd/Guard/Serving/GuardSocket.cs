@@ -8,12 +8,12 @@ internal sealed class GuardSocket : IDisposable
 {
     private const int UnixDomain = 1;
     private const int Stream = 1;
-    private const int MostPathBytes = 107;
-    private const string Early = ".new";
+    private const int MaxPathBytes = 107;
+    private const string TemporarySuffix = ".new";
     private const int Backlog = 128;
     private const int SocketLevel = 1;
     private const int PeerCredentials = 17;
-    private const int UserAt = 4;
+    private const int UidOffset = 4;
     private const uint OnlyOwner = 0b001_111_111;
 
     private readonly string _path;
@@ -23,16 +23,16 @@ internal sealed class GuardSocket : IDisposable
     public int Descriptor { get; }
 
     /// <summary>Whether the path is short enough for a Unix socket.</summary>
-    public static bool Fits(string path) => Encoding.UTF8.GetByteCount(path + Early) <= MostPathBytes;
+    public static bool Fits(string path) => Encoding.UTF8.GetByteCount(path + TemporarySuffix) <= MaxPathBytes;
 
     /// <exception cref="GuardException">The socket cannot be bound there.</exception>
     public static GuardSocket Listen(string path)
     {
         // Bound under another name first, so that the socket can be used as soon as it is visible.
-        var early = path + Early;
-        var address = AddressOf(early);
+        var temporaryPath = path + TemporarySuffix;
+        var address = AddressOf(temporaryPath);
         var descriptor = Sys.NewSocket(UnixDomain, Stream | Sys.CloseOnExec | Sys.NonBlocking, 0);
-        _ = Sys.Unlink(early);
+        _ = Sys.Unlink(temporaryPath);
         var mask = Sys.FileModeMask(OnlyOwner);
         var isBound = descriptor >= 0 && Sys.Bind(descriptor, address, (uint)address.Length) == 0 && Sys.Listen(descriptor, Backlog) == 0;
         var reason = Sys.LastError();
@@ -42,7 +42,7 @@ internal sealed class GuardSocket : IDisposable
             throw new GuardException($"The socket {path} cannot be bound: {reason}. Does its folder exist, and may this user write to it?");
         }
 
-        File.Move(early, path, overwrite: true);
+        File.Move(temporaryPath, path, overwrite: true);
         return new GuardSocket(path, descriptor);
     }
 
@@ -58,7 +58,7 @@ internal sealed class GuardSocket : IDisposable
         var peer = new byte[12];
         var length = (uint)peer.Length;
         if (Sys.GetOption(connection, SocketLevel, PeerCredentials, peer, ref length) == 0
-            && BitConverter.ToUInt32(peer, UserAt) is var user && (user == 0 || user == Sys.EffectiveUser()))
+            && BitConverter.ToUInt32(peer, UidOffset) is var user && (user == 0 || user == Sys.EffectiveUser()))
         {
             return connection;
         }
@@ -76,8 +76,8 @@ internal sealed class GuardSocket : IDisposable
     private static byte[] AddressOf(string path)
     {
         var bytes = Encoding.UTF8.GetBytes(path);
-        return bytes.Length <= MostPathBytes
+        return bytes.Length <= MaxPathBytes
             ? [UnixDomain, 0, .. bytes, 0]
-            : throw new GuardException($"The path of the socket {path} is too long: at most {MostPathBytes} bytes are possible. Set a shorter one with --socket.");
+            : throw new GuardException($"The path of the socket {path} is too long: at most {MaxPathBytes} bytes are possible. Set a shorter one with --socket.");
     }
 }

@@ -10,10 +10,10 @@ internal static class Readiness
     private const string SocketVariable = "NOTIFY_SOCKET";
     private const byte UnixDomain = 1;
     private const int Datagram = 2;
-    private const char AbstractMark = '@';
+    private const char AbstractPrefix = '@';
 
     /// <summary>Reports that the guard is ready, so that a daemon that is ordered after it can connect.</summary>
-    public static void Tell(GuardLog log) => Send(log, "READY=1");
+    public static void NotifyReady(GuardLog log) => Send(log, "READY=1");
 
     /// <summary>Extends the time that the guard's stop may take.</summary>
     public static void Extend(GuardLog log, TimeSpan time) => Send(log, ServiceManager.ExtensionOf(time));
@@ -30,12 +30,12 @@ internal static class Readiness
         var message = Encoding.ASCII.GetBytes(text);
         if (socket < 0 || Sys.Connect(socket, address, (uint)address.Length) != 0 || Sys.Write(socket, message, message.Length) != message.Length)
         {
-            log.Say($"could not send {text} to systemd at {path}: {Sys.LastError()}");
+            log.Log($"could not send {text} to systemd at {path}: {Sys.LastError()}");
         }
 
         _ = Sys.Close(socket);
     }
 
     private static byte[] AddressOf(string path) =>
-        path[0] == AbstractMark ? [UnixDomain, 0, 0, .. Encoding.UTF8.GetBytes(path[1..])] : [UnixDomain, 0, .. Encoding.UTF8.GetBytes(path), 0];
+        path[0] == AbstractPrefix ? [UnixDomain, 0, 0, .. Encoding.UTF8.GetBytes(path[1..])] : [UnixDomain, 0, .. Encoding.UTF8.GetBytes(path), 0];
 }

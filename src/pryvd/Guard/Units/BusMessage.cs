@@ -11,10 +11,10 @@ internal readonly struct BusMessage(nint message)
         return this;
     }
 
-    public BusMessage Texts(IEnumerable<string> texts)
+    public BusMessage Strings(IEnumerable<string> strings)
     {
-        using var native = new NativeStrings(texts);
-        SystemBus.Require(SdBus.AppendTexts(message, native.Pointer), "a list");
+        using var native = new NativeStrings(strings);
+        SystemBus.Require(SdBus.AppendStrings(message, native.Pointer), "a list");
         return this;
     }
 
@@ -49,9 +49,9 @@ internal readonly struct BusMessage(nint message)
 
     private BusMessage Container(char type, string contents, Action<BusMessage> inner)
     {
-        SystemBus.Require(SdBus.Begin(message, (byte)type, contents), contents);
+        SystemBus.Require(SdBus.OpenContainer(message, (byte)type, contents), contents);
         inner(this);
-        SystemBus.Require(SdBus.End(message), contents);
+        SystemBus.Require(SdBus.CloseContainer(message), contents);
         return this;
     }
 }

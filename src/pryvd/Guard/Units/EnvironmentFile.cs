@@ -38,9 +38,9 @@ internal sealed class EnvironmentFile : IDisposable
     {
         var split = variable.IndexOf('=', StringComparison.Ordinal);
         var value = new StringBuilder();
-        foreach (var letter in variable.AsSpan(split + 1))
+        foreach (var character in variable.AsSpan(split + 1))
         {
-            value.Append(letter is '"' or '\\' or '`' or '$' ? "\\" : "").Append(letter);
+            value.Append(character is '"' or '\\' or '`' or '$' ? "\\" : "").Append(character);
         }
 
         return $"{variable[..split]}=\"{value}\"\n";

@@ -11,7 +11,7 @@ internal static class SdBus
 
     /// <summary>sd_bus_error.</summary>
     [StructLayout(LayoutKind.Sequential)]
-    public struct Fault
+    public struct BusError
     {
         public nint Name;
         public nint Message;
@@ -25,7 +25,7 @@ internal static class SdBus
     public static extern nint Close(nint bus);
 
     [DllImport(Library, EntryPoint = "sd_bus_set_method_call_timeout")]
-    public static extern int SetPatience(nint bus, ulong microseconds);
+    public static extern int SetCallTimeout(nint bus, ulong microseconds);
 
     [DllImport(Library, EntryPoint = "sd_bus_message_new_method_call")]
     public static extern int NewCall(
@@ -45,32 +45,32 @@ internal static class SdBus
     public static extern int AppendArray(nint message, byte type, byte[] items, nuint bytes);
 
     [DllImport(Library, EntryPoint = "sd_bus_message_append_strv")]
-    public static extern int AppendTexts(nint message, nint texts);
+    public static extern int AppendStrings(nint message, nint strings);
 
     [DllImport(Library, EntryPoint = "sd_bus_message_open_container")]
-    public static extern int Begin(nint message, byte type, [MarshalAs(UnmanagedType.LPUTF8Str)] string contents);
+    public static extern int OpenContainer(nint message, byte type, [MarshalAs(UnmanagedType.LPUTF8Str)] string contents);
 
     [DllImport(Library, EntryPoint = "sd_bus_message_close_container")]
-    public static extern int End(nint message);
+    public static extern int CloseContainer(nint message);
 
     [DllImport(Library, EntryPoint = "sd_bus_call")]
-    public static extern int Call(nint bus, nint message, ulong microseconds, ref Fault fault, out nint reply);
+    public static extern int Call(nint bus, nint message, ulong microseconds, ref BusError fault, out nint reply);
 
     [DllImport(Library, EntryPoint = "sd_bus_message_unref")]
     public static extern nint Release(nint message);
 
     [DllImport(Library, EntryPoint = "sd_bus_error_free")]
-    public static extern void Release(ref Fault fault);
+    public static extern void Release(ref BusError fault);
 
     [DllImport(Library, EntryPoint = "sd_bus_get_property_string")]
     public static extern int GetText(
         nint bus, [MarshalAs(UnmanagedType.LPUTF8Str)] string destination, [MarshalAs(UnmanagedType.LPUTF8Str)] string path,
-        [MarshalAs(UnmanagedType.LPUTF8Str)] string type, [MarshalAs(UnmanagedType.LPUTF8Str)] string member, ref Fault fault, out nint text);
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string type, [MarshalAs(UnmanagedType.LPUTF8Str)] string member, ref BusError fault, out nint text);
 
     [DllImport(Library, EntryPoint = "sd_bus_get_property_trivial")]
     public static extern int GetNumber(
         nint bus, [MarshalAs(UnmanagedType.LPUTF8Str)] string destination, [MarshalAs(UnmanagedType.LPUTF8Str)] string path,
-        [MarshalAs(UnmanagedType.LPUTF8Str)] string type, [MarshalAs(UnmanagedType.LPUTF8Str)] string member, ref Fault fault, byte kind, out ulong number);
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string type, [MarshalAs(UnmanagedType.LPUTF8Str)] string member, ref BusError fault, byte kind, out ulong number);
 
     [DllImport(Library, EntryPoint = "sd_bus_path_encode")]
     public static extern int EncodePath([MarshalAs(UnmanagedType.LPUTF8Str)] string prefix, [MarshalAs(UnmanagedType.LPUTF8Str)] string name, out nint path);

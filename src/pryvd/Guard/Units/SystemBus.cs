@@ -8,9 +8,9 @@ internal sealed class SystemBus : IDisposable
     private const string Systemd = "org.freedesktop.systemd1";
     private const string ManagerPath = "/org/freedesktop/systemd1";
     private const string ManagerType = Systemd + ".Manager";
-    private const ulong PatienceMicroseconds = 3_000_000;
+    private const ulong CallTimeoutMicroseconds = 3_000_000;
 
-    private static readonly HashSet<string> _silences =
+    private static readonly HashSet<string> _unreachableErrors =
     [
         .. new[] { "NoReply", "Timeout", "TimedOut", "Disconnected", "NoServer", "NameHasNoOwner", "ServiceUnknown" }.Select(word => "org.freedesktop.DBus.Error." + word),
     ];
@@ -27,32 +27,32 @@ internal sealed class SystemBus : IDisposable
             var error = SdBus.Open(out var bus);
             if (error < 0)
             {
-                throw new GuardException(Words(Marshal.GetPInvokeErrorMessage(-error)));
+                throw new GuardException(UnreachableMessage(Marshal.GetPInvokeErrorMessage(-error)));
             }
 
-            _ = SdBus.SetPatience(bus, PatienceMicroseconds);
+            _ = SdBus.SetCallTimeout(bus, CallTimeoutMicroseconds);
             return new SystemBus(bus);
         }
         catch (DllNotFoundException)
         {
-            throw new GuardException(Words("libsystemd.so.0 is not installed"));
+            throw new GuardException(UnreachableMessage("libsystemd.so.0 is not installed"));
         }
     }
 
     /// <summary>Calls a method of systemd's manager.</summary>
     /// <returns>Null on success, otherwise systemd's error.</returns>
-    /// <exception cref="SilenceException">systemd does not answer, or the arguments do not form a valid message.</exception>
-    public BusRefusal? Call(string member, Action<BusMessage> arguments)
+    /// <exception cref="SystemdUnresponsiveException">systemd does not answer, or the arguments do not form a valid message.</exception>
+    public BusRejection? Call(string member, Action<BusMessage> arguments)
     {
         Require(SdBus.NewCall(_bus, out var message, Systemd, ManagerPath, ManagerType, member), member);
-        var fault = default(SdBus.Fault);
+        var fault = default(SdBus.BusError);
         try
         {
             arguments(new BusMessage(message));
             var error = SdBus.Call(_bus, message, 0, ref fault, out var reply);
             if (error < 0)
             {
-                return RefusalOf(fault) ?? throw Unreachable(Marshal.GetPInvokeErrorMessage(-error));
+                return RejectionOf(fault) ?? throw Unreachable(Marshal.GetPInvokeErrorMessage(-error));
             }
 
             SdBus.Release(reply);
@@ -74,7 +74,7 @@ internal sealed class SystemBus : IDisposable
 
     public string Text(string path, string type, string member)
     {
-        var fault = default(SdBus.Fault);
+        var fault = default(SdBus.BusError);
         try
         {
             Require(SdBus.GetText(_bus, Systemd, path, $"{Systemd}.{type}", member, ref fault, out var text), member);
@@ -89,7 +89,7 @@ internal sealed class SystemBus : IDisposable
     /// <param name="kind">'i', 'u' or 't', as the property is declared.</param>
     public long Number(string path, string type, string member, char kind)
     {
-        var fault = default(SdBus.Fault);
+        var fault = default(SdBus.BusError);
         try
         {
             Require(SdBus.GetNumber(_bus, Systemd, path, $"{Systemd}.{type}", member, ref fault, (byte)kind, out var number), member);
@@ -103,7 +103,7 @@ internal sealed class SystemBus : IDisposable
 
     public void Dispose() => _ = SdBus.Close(_bus);
 
-    /// <exception cref="SilenceException">The result is an error.</exception>
+    /// <exception cref="SystemdUnresponsiveException">The result is an error.</exception>
     internal static void Require(int result, string what)
     {
         if (result < 0)
@@ -112,13 +112,13 @@ internal sealed class SystemBus : IDisposable
         }
     }
 
-    private static SilenceException Unreachable(string reason) => new(Words(reason));
+    private static SystemdUnresponsiveException Unreachable(string reason) => new(UnreachableMessage(reason));
 
-    private static string Words(string reason) =>
+    private static string UnreachableMessage(string reason) =>
         $"systemd cannot be reached on this node: {reason}. Components with 'driver: systemd' need systemd as the machine's first process, and its bus (package dbus); or use 'driver: process'.";
 
     // A missing systemd, a timeout and a rejection by systemd all arrive as errors of the same form, so tell them apart by name.
-    private static BusRefusal? RefusalOf(SdBus.Fault fault)
+    private static BusRejection? RejectionOf(SdBus.BusError fault)
     {
         var name = Marshal.PtrToStringUTF8(fault.Name) ?? "";
         var message = Marshal.PtrToStringUTF8(fault.Message) ?? "";
@@ -127,12 +127,12 @@ internal sealed class SystemBus : IDisposable
             return null;
         }
 
-        if (name.StartsWith("System.Error.", StringComparison.Ordinal) || _silences.Contains(name))
+        if (name.StartsWith("System.Error.", StringComparison.Ordinal) || _unreachableErrors.Contains(name))
         {
             throw Unreachable(message);
         }
 
-        return new BusRefusal(name, message);
+        return new BusRejection(name, message);
     }
 
     private static string TakeText(nint text)
@@ -144,10 +144,10 @@ internal sealed class SystemBus : IDisposable
 }
 
 /// <summary>The error with which systemd rejected a request.</summary>
-internal sealed record BusRefusal(string Name, string Message)
+internal sealed record BusRejection(string Name, string Message)
 {
-    public bool IsUnitThere => Name == "org.freedesktop.systemd1.UnitExists";
+    public bool IsUnitExists => Name == "org.freedesktop.systemd1.UnitExists";
 }
 
 /// <summary>systemd did not answer. It may have done what was asked, or may still do it.</summary>
-internal sealed class SilenceException(string message) : GuardException(message);
+internal sealed class SystemdUnresponsiveException(string message) : GuardException(message);

@@ -7,12 +7,12 @@ namespace Pryvd.Guard.Units;
 /// <summary>Starts units and reads their state. Each call may take seconds, so none is made on the guard's main thread.</summary>
 internal sealed class Systemd(GuardFolder folder)
 {
-    private const int StartPatienceMs = 5_000;
-    private const int PaceMs = 3;
+    private const int StartTimeoutMs = 5_000;
+    private const int PollIntervalMs = 3;
     private const string UnitType = "Unit";
     private const string ServiceType = "Service";
 
-    private readonly UnitNames _names = UnitNames.Of(folder);
+    private readonly UnitNames _names = UnitNames.For(folder);
 
     public string NameOf(RunKey key) => _names.Unit(key.Component, key.Ordinal);
 
@@ -22,34 +22,34 @@ internal sealed class Systemd(GuardFolder folder)
     /// </summary>
     /// <returns>The pid of the main process, or 0 if the unit starts asynchronously.</returns>
     /// <exception cref="GuardException">The unit could not be started and has been cleaned up.</exception>
-    /// <exception cref="SilenceException">The unit may be running, or may still start.</exception>
-    public int Start(GuardUnitOrder order, RunKey key, string mark)
+    /// <exception cref="SystemdUnresponsiveException">The unit may be running, or may still start.</exception>
+    public int Start(GuardUnitOrder request, RunKey key, string marker)
     {
-        RequireProgram(order.Order);
+        RequireExecutable(request.Order);
         using var bus = SystemBus.Open();
-        var environment = EnvironmentFile.Write(folder.EnvironmentOf(key), order.Order.Environment.Append(mark));
-        var isLeft = false;
+        var environment = EnvironmentFile.Write(folder.EnvironmentOf(key), request.Order.Environment.Append(marker));
+        var keepEnvironmentFile = false;
         try
         {
             var unit = NameOf(key);
-            var deadline = BootClock.NowMs() + StartPatienceMs;
-            UnitAdditions.Write(unit, order);
-            MakeRoom(bus, unit, deadline, () => bus.Call("StartTransientUnit", message =>
+            var deadline = BootClock.NowMs() + StartTimeoutMs;
+            UnitDropIn.Write(unit, request);
+            StartReplacingLeftovers(bus, unit, deadline, () => bus.Call("StartTransientUnit", message =>
             {
                 message.Text(unit).Text("fail");
-                UnitOrders.Append(message, order, key, environment.Path, _names.Slice);
+                UnitProperties.Append(message, request, key, environment.Path, _names.Slice);
                 message.Array("(sa(sv))", _ => { });
             }));
 
-            var pid = order.Settings.Count > 0 && !order.Order.HasLeaseEndBootMs ? 0 : AwaitProgram(bus, unit, deadline, order.Order);
+            var pid = request.Settings.Count > 0 && !request.Order.HasLeaseEndBootMs ? 0 : WaitForMainProcess(bus, unit, deadline, request.Order);
 
             // Keep the file, because the unit's stop commands read it too.
-            isLeft = order.Settings.Count > 0;
+            keepEnvironmentFile = request.Settings.Count > 0;
             return pid;
         }
         finally
         {
-            if (!isLeft)
+            if (!keepEnvironmentFile)
             {
                 environment.Dispose();
             }
@@ -57,7 +57,7 @@ internal sealed class Systemd(GuardFolder folder)
     }
 
     /// <summary>Requests a stop according to the unit's own settings, without waiting for it.</summary>
-    /// <exception cref="SilenceException">systemd is unreachable.</exception>
+    /// <exception cref="SystemdUnresponsiveException">systemd is unreachable.</exception>
     public static void Stop(string unit)
     {
         using var bus = SystemBus.Open();
@@ -66,7 +66,7 @@ internal sealed class Systemd(GuardFolder folder)
 
     /// <summary>Sends a signal to the main process of a unit, or to all its processes.</summary>
     /// <returns>False if systemd knows no such process.</returns>
-    /// <exception cref="SilenceException">systemd is unreachable.</exception>
+    /// <exception cref="SystemdUnresponsiveException">systemd is unreachable.</exception>
     public static bool Signal(string unit, bool isForAll, int signal)
     {
         using var bus = SystemBus.Open();
@@ -74,7 +74,7 @@ internal sealed class Systemd(GuardFolder folder)
     }
 
     /// <summary>Whether the unit is loaded. systemd unloads a unit that never started.</summary>
-    /// <exception cref="SilenceException">systemd is unreachable.</exception>
+    /// <exception cref="SystemdUnresponsiveException">systemd is unreachable.</exception>
     public static bool IsLoaded(string unit)
     {
         using var bus = SystemBus.Open();
@@ -82,15 +82,15 @@ internal sealed class Systemd(GuardFolder folder)
     }
 
     /// <summary>Releases a unit that has ended. Returns true once it is inactive.</summary>
-    /// <exception cref="SilenceException">systemd is unreachable.</exception>
-    public static bool HasGone(string unit, UnitState state)
+    /// <exception cref="SystemdUnresponsiveException">systemd is unreachable.</exception>
+    public static bool TryRelease(string unit, UnitState state)
     {
         using var bus = SystemBus.Open();
         Release(bus, unit, state);
         return Read(bus, unit).IsInactive;
     }
 
-    /// <exception cref="SilenceException">systemd is unreachable.</exception>
+    /// <exception cref="SystemdUnresponsiveException">systemd is unreachable.</exception>
     public static UnitState Read(string unit)
     {
         using var bus = SystemBus.Open();
@@ -98,7 +98,7 @@ internal sealed class Systemd(GuardFolder folder)
     }
 
     /// <summary>Releases a unit whose exit status has been read.</summary>
-    /// <exception cref="SilenceException">systemd is unreachable.</exception>
+    /// <exception cref="SystemdUnresponsiveException">systemd is unreachable.</exception>
     public static void Release(string unit, UnitState state)
     {
         using var bus = SystemBus.Open();
@@ -106,7 +106,7 @@ internal sealed class Systemd(GuardFolder folder)
     }
 
     /// <summary>Kills all processes of a unit. Its exit status can still be read afterwards.</summary>
-    /// <exception cref="SilenceException">systemd is unreachable.</exception>
+    /// <exception cref="SystemdUnresponsiveException">systemd is unreachable.</exception>
     public static void Kill(string unit)
     {
         using var bus = SystemBus.Open();
@@ -114,16 +114,16 @@ internal sealed class Systemd(GuardFolder folder)
     }
 
     /// <summary>Terminates a unit that should not exist. Call repeatedly until it returns true.</summary>
-    /// <exception cref="SilenceException">systemd is unreachable.</exception>
-    public static bool IsEnded(string unit)
+    /// <exception cref="SystemdUnresponsiveException">systemd is unreachable.</exception>
+    public static bool TryTerminate(string unit)
     {
         using var bus = SystemBus.Open();
-        End(bus, unit);
+        Terminate(bus, unit);
         return Read(bus, unit).IsInactive;
     }
 
     // A request to stop cancels a start that is still queued.
-    private static void End(SystemBus bus, string unit)
+    private static void Terminate(SystemBus bus, string unit)
     {
         _ = bus.Call("KillUnit", message => message.Text(unit).Text("all").Number('i', PosixSignals.Kill));
         _ = bus.Call("StopUnit", message => message.Text(unit).Text("replace"));
@@ -151,7 +151,7 @@ internal sealed class Systemd(GuardFolder folder)
         {
             _ = bus.Call("ResetFailedUnit", message => message.Text(unit));
         }
-        else if (state.IsOver)
+        else if (state.HasExited)
         {
             _ = bus.Call("StopUnit", message => message.Text(unit).Text("replace"));
         }
@@ -160,13 +160,13 @@ internal sealed class Systemd(GuardFolder folder)
     // Retries the start while a unit with this name exists. An exited unit of an earlier run is released. A running unit in this
     // guard's slice comes from a start whose result the guard never learned, and is terminated. Any other unit is not the
     // guard's, and the start fails.
-    private void MakeRoom(SystemBus bus, string unit, long deadline, Func<BusRefusal?> start)
+    private void StartReplacingLeftovers(SystemBus bus, string unit, long deadline, Func<BusRejection?> start)
     {
-        while (start() is { } refusal)
+        while (start() is { } rejection)
         {
-            if (!refusal.IsUnitThere)
+            if (!rejection.IsUnitExists)
             {
-                throw new GuardException($"systemd refused to start {unit}: {refusal.Message}");
+                throw new GuardException($"systemd refused to start {unit}: {rejection.Message}");
             }
 
             if (BootClock.NowMs() > deadline)
@@ -182,15 +182,15 @@ internal sealed class Systemd(GuardFolder folder)
             }
             else if (isOwn)
             {
-                End(bus, unit);
+                Terminate(bus, unit);
             }
 
             if (state.IsInactive && isOwn)
             {
-                SetAside(bus, unit);
+                MoveLeftoversToScope(bus, unit);
             }
 
-            Pause();
+            Sleep();
         }
     }
 
@@ -198,9 +198,9 @@ internal sealed class Systemd(GuardFolder folder)
     /// With KillMode=process, child processes outlive the main process and keep the unit loaded. Moves them to a scope of their
     /// own, which ends when they exit.
     /// </summary>
-    private void SetAside(SystemBus bus, string unit)
+    private void MoveLeftoversToScope(SystemBus bus, string unit)
     {
-        if (ProcessesOf(unit) is [var first, ..] left)
+        if (ProcessesOf(unit) is [var first, ..] leftovers)
         {
             _ = bus.Call("StartTransientUnit", message =>
             {
@@ -208,7 +208,7 @@ internal sealed class Systemd(GuardFolder folder)
                 message.Array("(sv)", list => list
                     .Property("Description", "s", v => v.Text($"Processes left running by {unit}"))
                     .Property("Slice", "s", v => v.Text(_names.Slice))
-                    .Property("PIDs", "au", v => v.Array("u", pids => left.ForEach(pid => pids.Number('u', pid)))));
+                    .Property("PIDs", "au", v => v.Array("u", pids => leftovers.ForEach(pid => pids.Number('u', pid)))));
                 message.Array("(sa(sv))", _ => { });
             });
         }
@@ -224,15 +224,15 @@ internal sealed class Systemd(GuardFolder folder)
     /// </summary>
     public static int MainOf(string unit, UnitState state) => state.Pid > 0 && ProcessTable.Find(state.Pid) is not null ? state.Pid : ProcessesOf(unit).FirstOrDefault();
 
-    private static int AwaitProgram(SystemBus bus, string unit, long deadline, GuardOrder order)
+    private static int WaitForMainProcess(SystemBus bus, string unit, long deadline, GuardOrder request)
     {
         while (true)
         {
             var state = Read(bus, unit);
             if (state.StartFailure is { } failure)
             {
-                LetGo(bus, unit, deadline);
-                throw new GuardException($"{order.Command[0]} could not be started as {unit}: {failure}. For systemd's log: journalctl -u {unit} -n 5");
+                WaitUntilReleased(bus, unit, deadline);
+                throw new GuardException($"{request.Command[0]} could not be started as {unit}: {failure}. For systemd's log: journalctl -u {unit} -n 5");
             }
 
             if (!state.IsStarting && state.Pid > 0)
@@ -242,43 +242,43 @@ internal sealed class Systemd(GuardFolder folder)
 
             if (BootClock.NowMs() > deadline)
             {
-                End(bus, unit);
-                LetGo(bus, unit, BootClock.NowMs() + StartPatienceMs);
-                throw new GuardException($"{order.Command[0]} did not start within {StartPatienceMs / 1000} s as {unit}; it is '{state.Active}'.");
+                Terminate(bus, unit);
+                WaitUntilReleased(bus, unit, BootClock.NowMs() + StartTimeoutMs);
+                throw new GuardException($"{request.Command[0]} did not start within {StartTimeoutMs / 1000} s as {unit}; it is '{state.Active}'.");
             }
 
-            Pause();
+            Sleep();
         }
     }
 
-    private static void LetGo(SystemBus bus, string unit, long deadline)
+    private static void WaitUntilReleased(SystemBus bus, string unit, long deadline)
     {
         while (Read(bus, unit) is { IsInactive: false } state && BootClock.NowMs() <= deadline)
         {
             Release(bus, unit, state);
-            Pause();
+            Sleep();
         }
     }
 
     // systemd reports only that a step failed, not why. Checking in advance gives clearer messages.
-    private static void RequireProgram(GuardOrder order)
+    private static void RequireExecutable(GuardOrder request)
     {
-        ProgramCheck.RequirePath(order.Command[0]);
-        if (!File.Exists(order.Command[0]))
+        ExecutableCheck.RequirePath(request.Command[0]);
+        if (!File.Exists(request.Command[0]))
         {
-            throw new GuardException($"{order.Command[0]} could not be started: no such file. Is its package installed on this node, is the path right?");
+            throw new GuardException($"{request.Command[0]} could not be started: no such file. Is its package installed on this node, is the path right?");
         }
 
-        if (!Directory.Exists(order.WorkingDirectory))
+        if (!Directory.Exists(request.WorkingDirectory))
         {
-            throw new GuardException($"The working directory {order.WorkingDirectory} cannot be entered: no such folder.");
+            throw new GuardException($"The working directory {request.WorkingDirectory} cannot be entered: no such folder.");
         }
 
-        if (order.User.Length > 0)
+        if (request.User.Length > 0)
         {
-            _ = Spawner.RequireUser(order.User);
+            _ = Spawner.RequireUser(request.User);
         }
     }
 
-    private static void Pause() => _ = Sys.Poll([], 0, PaceMs);
+    private static void Sleep() => _ = Sys.Poll([], 0, PollIntervalMs);
 }

@@ -17,8 +17,8 @@ internal sealed class UnitNames
 
     public string Slice => _prefix + ".slice";
 
-    public static UnitNames Of(GuardFolder folder) =>
-        new(folder == GuardFolder.In(GuardOptions.DefaultDataDir) ? "pryvd" : "pryvd_" + folder.Mark());
+    public static UnitNames For(GuardFolder folder) =>
+        new(folder == GuardFolder.In(GuardOptions.DefaultDataDir) ? "pryvd" : "pryvd_" + folder.GetOrCreateMarker());
 
     /// <summary>The number comes last, so that no two instances share a name.</summary>
     public string Unit(string component, int number) => Container(component, number) + Service;
@@ -31,7 +31,7 @@ internal sealed class UnitNames
     }
 
     /// <summary>Returns the name of an instance's container, such as pryvd-core-0.</summary>
-    public string Container(string component, int number) => $"{_prefix}-{component}-{InstanceId.Of(component, number).Suffix}";
+    public string Container(string component, int number) => $"{_prefix}-{component}-{InstanceId.FromNumber(component, number).Suffix}";
 
     /// <summary>Returns the container name of an instance or of one of its parts, such as pryvd-core-0-db.</summary>
     public string Container(InstanceId instance) => $"{Container(instance.Component, instance.Number)}{(instance.Part.Length > 0 ? $"-{instance.Part}" : "")}";

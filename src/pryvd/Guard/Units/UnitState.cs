@@ -13,7 +13,7 @@ internal sealed record UnitState(string Active, string Sub, string Result, bool 
     private const int FirstStepStatus = 200;
     private const int LastStepStatus = 243;
 
-    private const int ByItself = 1;
+    private const int CodeExited = 1;
 
     // From systemd.exec(5), "process exit codes": steps that fail before the program starts.
     private static readonly Dictionary<int, string> _steps = new()
@@ -33,7 +33,7 @@ internal sealed record UnitState(string Active, string Sub, string Result, bool 
     public bool IsRunning => Active == "active" && Sub != "exited";
 
     /// <summary>The main process has exited and its exit status can be read.</summary>
-    public bool IsOver => Active == "failed" || (Active == "active" && Sub == "exited");
+    public bool HasExited => Active == "failed" || (Active == "active" && Sub == "exited");
 
     public bool IsInactive => Active == "inactive";
 
@@ -47,7 +47,7 @@ internal sealed record UnitState(string Active, string Sub, string Result, bool 
                 return null;
             }
 
-            if (Code == ByItself && Status is >= FirstStepStatus and <= LastStepStatus)
+            if (Code == CodeExited && Status is >= FirstStepStatus and <= LastStepStatus)
             {
                 return _steps.GetValueOrDefault(Status, $"a step before the program failed (status {Status}, see systemd.exec(5))");
             }
@@ -60,7 +60,7 @@ internal sealed record UnitState(string Active, string Sub, string Result, bool 
     public (int? ExitCode, int Signal)? Exit => Code switch
     {
         0 => null,
-        ByItself => (Status, 0),
+        CodeExited => (Status, 0),
         _ => (null, Status),
     };
 

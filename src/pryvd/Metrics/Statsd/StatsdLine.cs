@@ -30,14 +30,14 @@ internal enum StatsdChange
 /// <param name="Tags">Sorted by name, without duplicates.</param>
 internal readonly record struct StatsdLine(string Name, StatsdChange Change, double Value, double Count, IReadOnlyList<(string Name, string Value)> Tags)
 {
-    private const int LongestName = 200;
-    private const int MostTags = 16;
-    private const int LongestValue = 200;
-    private const double Largest = 1e18;
+    private const int MaxNameLength = 200;
+    private const int MaxTags = 16;
+    private const int MaxTagValueLength = 200;
+    private const double MaxMagnitude = 1e18;
 
     /// <summary>Name prefixes of the daemon's own metrics, and labels that the daemon sets.</summary>
-    private static readonly string[] TakenNames = ["pryvd_", "process_"];
-    private static readonly string[] TakenLabels = ["instance", "component", "node", "datacenter", "job"];
+    private static readonly string[] ReservedPrefixes = ["pryvd_", "process_"];
+    private static readonly string[] ReservedLabels = ["instance", "component", "node", "datacenter", "job"];
 
     /// <summary>
     /// Returns null for unsupported lines: sets, events, non-numeric values, and names or tags that are too long.
@@ -45,19 +45,19 @@ internal readonly record struct StatsdLine(string Name, StatsdChange Change, dou
     public static StatsdLine? Parse(string line)
     {
         var parts = line.TrimEnd('\r').Split('|');
-        var words = parts[0].Split(':');
-        if (parts.Length < 2 || words[0].Length is 0 or > LongestName || Numbers(words[1..]) is not { Length: > 0 } values
-            || Weigh(parts.FirstOrDefault(part => part.StartsWith('@'))) is not { } weight || TagsOf(parts.FirstOrDefault(part => part.StartsWith('#'))) is not { } tags)
+        var tokens = parts[0].Split(':');
+        if (parts.Length < 2 || tokens[0].Length is 0 or > MaxNameLength || ParseNumbers(tokens[1..]) is not { Length: > 0 } values
+            || ParseSampleWeight(parts.FirstOrDefault(part => part.StartsWith('@'))) is not { } weight || ParseTags(parts.FirstOrDefault(part => part.StartsWith('#'))) is not { } tags)
         {
             return null;
         }
 
-        var name = Clean(words[0]);
+        var name = Sanitize(tokens[0]);
         var (sum, count) = (values.Sum() * weight, values.Length * weight);
-        return TakenNames.Any(taken => name.StartsWith(taken, StringComparison.Ordinal)) ? null : parts[1] switch
+        return ReservedPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal)) ? null : parts[1] switch
         {
             "c" when values.All(value => value >= 0) => new StatsdLine(name.EndsWith("_total", StringComparison.Ordinal) ? name : name + "_total", StatsdChange.Add, sum, count, tags),
-            "g" => Gauge(name, words[1..], values, tags),
+            "g" => Gauge(name, tokens[1..], values, tags),
             "ms" => new StatsdLine(name.EndsWith("_seconds", StringComparison.Ordinal) ? name : name + "_seconds", StatsdChange.Observe, sum / 1_000, count, tags),
             "h" or "d" => new StatsdLine(name, StatsdChange.Observe, sum, count, tags),
             _ => null,
@@ -65,34 +65,34 @@ internal readonly record struct StatsdLine(string Name, StatsdChange Change, dou
     }
 
     /// <summary>Combines the last absolute value with the signed deltas that follow it.</summary>
-    private static StatsdLine Gauge(string name, string[] words, double[] values, IReadOnlyList<(string Name, string Value)> tags)
+    private static StatsdLine Gauge(string name, string[] tokens, double[] values, IReadOnlyList<(string Name, string Value)> tags)
     {
-        var last = Array.FindLastIndex(words, word => word[0] is not ('+' or '-'));
+        var last = Array.FindLastIndex(tokens, token => token[0] is not ('+' or '-'));
         return new StatsdLine(name, last < 0 ? StatsdChange.Shift : StatsdChange.Set, values[Math.Max(0, last)..].Sum(), 1, tags);
     }
 
     /// <summary>Returns null if any token is not a number.</summary>
-    private static double[]? Numbers(string[] words)
+    private static double[]? ParseNumbers(string[] tokens)
     {
-        var numbers = words.Select(Number).ToList();
+        var numbers = tokens.Select(ParseNumber).ToList();
         return numbers.Contains(null) ? null : [.. numbers.OfType<double>()];
     }
 
-    private static double? Number(string text) =>
-        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) && Math.Abs(value) <= Largest ? value : null;
+    private static double? ParseNumber(string text) =>
+        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) && Math.Abs(value) <= MaxMagnitude ? value : null;
 
-    private static double? Weigh(string? rate)
+    private static double? ParseSampleWeight(string? rate)
     {
         if (rate is null)
         {
             return 1;
         }
 
-        var share = Number(rate[1..]);
+        var share = ParseNumber(rate[1..]);
         return share is > 1e-6 and <= 1 ? 1 / share : null;
     }
 
-    private static IReadOnlyList<(string Name, string Value)>? TagsOf(string? text)
+    private static IReadOnlyList<(string Name, string Value)>? ParseTags(string? text)
     {
         if (text is null)
         {
@@ -100,22 +100,22 @@ internal readonly record struct StatsdLine(string Name, StatsdChange Change, dou
         }
 
         var tags = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        foreach (var tag in text[1..].Split(',', MostTags + 1))
+        foreach (var tag in text[1..].Split(',', MaxTags + 1))
         {
             var parts = tag.Split(':', 2);
-            if (parts is [{ Length: > 0 } name, { Length: > 0 } value] && Clean(name).Replace(':', '_') is var label && !TakenLabels.Contains(label) && !label.StartsWith("__", StringComparison.Ordinal))
+            if (parts is [{ Length: > 0 } name, { Length: > 0 } value] && Sanitize(name).Replace(':', '_') is var label && !ReservedLabels.Contains(label) && !label.StartsWith("__", StringComparison.Ordinal))
             {
                 tags[label] = value;
             }
         }
 
-        return tags.Count > MostTags || tags.Any(tag => tag.Key.Length > LongestName || tag.Value.Length > LongestValue) ? null : [.. tags.Select(tag => (tag.Key, tag.Value))];
+        return tags.Count > MaxTags || tags.Any(tag => tag.Key.Length > MaxNameLength || tag.Value.Length > MaxTagValueLength) ? null : [.. tags.Select(tag => (tag.Key, tag.Value))];
     }
 
     /// <summary>
     /// Replaces everything except letters and digits with an underscore, and prefixes one if the name starts with a digit.
     /// </summary>
-    private static string Clean(string name)
+    private static string Sanitize(string name)
     {
         var text = new StringBuilder(name.Length + 1);
         foreach (var character in name)

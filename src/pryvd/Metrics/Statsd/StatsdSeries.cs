@@ -6,7 +6,7 @@ namespace Pryvd.Metrics.Statsd;
 internal sealed class StatsdSeries
 {
     /// <summary>The limit is per instance, so that one instance cannot crowd out the others.</summary>
-    public const int MostForOne = 1_000;
+    public const int MaxSeriesPerInstance = 1_000;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<InstanceId, Dictionary<Key, double>> _instances = [];
@@ -17,17 +17,17 @@ internal sealed class StatsdSeries
     /// <summary>Applies a line to the series of an instance.</summary>
     /// <param name="instance">The sender.</param>
     /// <param name="line">Null if the line could not be parsed.</param>
-    public void Take(InstanceId instance, StatsdLine? line)
+    public void Record(InstanceId instance, StatsdLine? line)
     {
         lock (_gate)
         {
-            var isTaken = line is { } read && Take(SeriesOf(instance), read);
-            Lines = isTaken ? (Lines.Taken + 1, Lines.Refused) : (Lines.Taken, Lines.Refused + 1);
+            var isAccepted = line is { } read && Record(SeriesOf(instance), read);
+            Lines = isAccepted ? (Lines.Taken + 1, Lines.Refused) : (Lines.Taken, Lines.Refused + 1);
         }
     }
 
     /// <summary>Counts a line that came from no known local instance.</summary>
-    public void Refuse()
+    public void CountRejected()
     {
         lock (_gate)
         {
@@ -36,18 +36,18 @@ internal sealed class StatsdSeries
     }
 
     /// <summary>Drops the series of instances that are no longer on this node.</summary>
-    public void Keep(IReadOnlySet<InstanceId> here)
+    public void RetainOnly(IReadOnlySet<InstanceId> local)
     {
         lock (_gate)
         {
-            foreach (var gone in _instances.Keys.Where(instance => !here.Contains(instance)).ToList())
+            foreach (var removed in _instances.Keys.Where(instance => !local.Contains(instance)).ToList())
             {
-                _instances.Remove(gone);
+                _instances.Remove(removed);
             }
         }
     }
 
-    public IReadOnlyList<Figure> Read()
+    public IReadOnlyList<MetricFamily> Read()
     {
         List<(InstanceId Instance, Key Key, double Value)> all;
         lock (_gate)
@@ -55,41 +55,41 @@ internal sealed class StatsdSeries
             all = [.. _instances.SelectMany(instance => instance.Value.Select(series => (instance.Key, series.Key, series.Value)))];
         }
 
-        return [.. all.GroupBy(series => series.Key.Name).OrderBy(family => family.Key, StringComparer.Ordinal).Select(family => FigureOf(family.Key, [.. family]))];
+        return [.. all.GroupBy(series => series.Key.Name).OrderBy(family => family.Key, StringComparer.Ordinal).Select(family => ToMetric(family.Key, [.. family]))];
     }
 
     /// <summary>
     /// Gives all series of a name the same kind and label names, even if instances disagree. An empty label value means that the
     /// label is absent.
     /// </summary>
-    private static Figure FigureOf(string name, List<(InstanceId Instance, Key Key, double Value)> family)
+    private static MetricFamily ToMetric(string name, List<(InstanceId Instance, Key Key, double Value)> family)
     {
         string[] tags = [.. family.SelectMany(series => series.Key.Tags.Select(tag => tag.Name)).Distinct().Order(StringComparer.Ordinal)];
-        return new Figure(name, family[0].Key.Kind, "Sent by components over StatsD.", ["instance", "component", .. tags],
+        return new MetricFamily(name, family[0].Key.Kind, "Sent by components over StatsD.", ["instance", "component", .. tags],
         [
-            .. family.Select(series => new Sample(
+            .. family.Select(series => new MetricSample(
                 series.Value, [series.Instance.ToString(), series.Instance.Component, .. tags.Select(tag => series.Key.Tags.FirstOrDefault(own => own.Name == tag).Value ?? "")])),
         ]);
     }
 
-    private static bool Take(Dictionary<Key, double> series, StatsdLine line) => line.Change switch
+    private static bool Record(Dictionary<Key, double> series, StatsdLine line) => line.Change switch
     {
-        StatsdChange.Set => Put(series, new Key(line.Name, FigureKind.Gauge, line.Tags), _ => line.Value),
-        StatsdChange.Shift => Put(series, new Key(line.Name, FigureKind.Gauge, line.Tags), former => former + line.Value),
-        StatsdChange.Add => Put(series, new Key(line.Name, FigureKind.Counter, line.Tags), former => former + line.Value),
-        _ => Put(series, new Key(line.Name + "_sum", FigureKind.Counter, line.Tags), former => former + line.Value)
-            && Put(series, new Key(line.Name + "_count", FigureKind.Counter, line.Tags), former => former + line.Count),
+        StatsdChange.Set => Put(series, new Key(line.Name, MetricKind.Gauge, line.Tags), _ => line.Value),
+        StatsdChange.Shift => Put(series, new Key(line.Name, MetricKind.Gauge, line.Tags), previous => previous + line.Value),
+        StatsdChange.Add => Put(series, new Key(line.Name, MetricKind.Counter, line.Tags), previous => previous + line.Value),
+        _ => Put(series, new Key(line.Name + "_sum", MetricKind.Counter, line.Tags), previous => previous + line.Value)
+            && Put(series, new Key(line.Name + "_count", MetricKind.Counter, line.Tags), previous => previous + line.Count),
     };
 
     private static bool Put(Dictionary<Key, double> series, Key key, Func<double, double> change)
     {
-        var isKnown = series.TryGetValue(key, out var former);
-        if (!isKnown && series.Count >= MostForOne)
+        var isKnown = series.TryGetValue(key, out var previous);
+        if (!isKnown && series.Count >= MaxSeriesPerInstance)
         {
             return false;
         }
 
-        series[key] = change(former);
+        series[key] = change(previous);
         return true;
     }
 
@@ -106,7 +106,7 @@ internal sealed class StatsdSeries
     /// <summary>
     /// Equality ignores the kind, so an instance has one series per name and tags even if it later sends another kind.
     /// </summary>
-    private sealed record Key(string Name, FigureKind Kind, IReadOnlyList<(string Name, string Value)> Tags)
+    private sealed record Key(string Name, MetricKind Kind, IReadOnlyList<(string Name, string Value)> Tags)
     {
         public bool Equals(Key? other) => other is not null && Name == other.Name && Tags.SequenceEqual(other.Tags);
 

@@ -9,17 +9,17 @@ public sealed record Assignment
     public required InstanceId Instance { get; init; }
 
     /// <summary>For a part, the assignment of its instance. Otherwise null.</summary>
-    public Assignment? Whole { get; init; }
+    public Assignment? Parent { get; init; }
 
-    private readonly InstanceId? _program;
+    private readonly InstanceId? _owner;
 
     /// <summary>
     /// The instance whose folders and variables are used. This is the instance itself, except for a hook that runs alongside the
-    /// instance's process (<see cref="ReleaseOrder"/>).
+    /// instance's process (<see cref="ReleaseAssignment"/>).
     /// </summary>
-    public InstanceId Program { get => _program ?? Instance; init => _program = value; }
+    public InstanceId Owner { get => _owner ?? Instance; init => _owner = value; }
 
-    public bool IsRelease => Program != Instance;
+    public bool IsRelease => Owner != Instance;
 
     public required NodeId Node { get; init; }
 
@@ -56,7 +56,7 @@ public sealed record Assignment
     public required long SpecVersion { get; init; }
 
     /// <summary>
-    /// The earliest version whose runtime settings equal those of this spec (<see cref="RunPart"/>). A process of that version is
+    /// The earliest version whose runtime settings equal those of this spec (<see cref="RuntimeSpec"/>). A process of that version is
     /// not restarted.
     /// </summary>
     public required long RunVersion { get; init; }
@@ -84,7 +84,7 @@ public sealed record Assignment
     /// <summary>
     /// Returns this copy with another role. A follower may have older data, because it fetches what it lacks from its primary.
     /// </summary>
-    public Assignment As(InstanceRole role, long generation) => this with { Role = role, Generation = generation, ArrivalGeneration = ArrivalGeneration > 0 ? ArrivalGeneration : Generation, InSync = false, AwaitingMs = 0, HomeFrom = 0 };
+    public Assignment WithRole(InstanceRole role, long generation) => this with { Role = role, Generation = generation, ArrivalGeneration = ArrivalGeneration > 0 ? ArrivalGeneration : Generation, InSync = false, AwaitingMs = 0, HomeFrom = 0 };
 
     /// <summary>
     /// Whether the copy needs a lease to run (invariant 7). A follower does not: it accepts no writes, so a duplicate is
@@ -125,10 +125,10 @@ public sealed record Assignment
     public bool RestartsChanged { get; init; }
 
     /// <summary>Returns true if the component's rolling restart has not reached this instance yet.</summary>
-    public bool IsToRestart(Component component) => Wanted && Math.Max(Restart, ArrivalGeneration > 0 ? ArrivalGeneration : Generation) < component.RestartFrom;
+    public bool IsRestartPending(Component component) => Wanted && Math.Max(Restart, ArrivalGeneration > 0 ? ArrivalGeneration : Generation) < component.RestartFrom;
 
     /// <summary>Cluster time at which the current version was assigned, or 0 if no policy needs it.</summary>
-    public long GivenMs { get; init; }
+    public long VersionAssignedMs { get; init; }
 
     /// <summary>The run version to verify on this instance, or 0.</summary>
     public long Verify { get; init; }
@@ -140,7 +140,7 @@ public sealed record Assignment
     /// Cluster time up to which the schedule has been processed. The next run is the first one after this time. During a run it
     /// is the start time. 0 if there is no schedule.
     /// </summary>
-    public long SeenMs { get; init; }
+    public long ScheduleCheckedMs { get; init; }
 
     /// <summary>The most recent scheduled runs, newest last.</summary>
     public IReadOnlyList<PastRun> Runs { get; init; } = [];

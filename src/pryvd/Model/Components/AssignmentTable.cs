@@ -32,7 +32,7 @@ public sealed record AssignmentTable
     public Assignment? PrimaryOf(InstanceId instance) => CopiesOf(instance).FirstOrDefault(item => item.Role == InstanceRole.Primary);
 
     /// <summary>Returns the assignments of a component, sorted by ordinal.</summary>
-    public IEnumerable<Assignment> Of(string component) => InstancesOf(component).Values;
+    public IEnumerable<Assignment> ForComponent(string component) => InstancesOf(component).Values;
 
     public IEnumerable<Assignment> On(NodeId node) => ByNode.GetValueOrDefault(node, ImmutableSortedSet<InstanceId>.Empty).Select(id => Find(id)!);
 
@@ -55,10 +55,10 @@ public sealed record AssignmentTable
             return this;
         }
 
-        var left = InstancesOf(instance.Component).Remove(KeyOf(instance));
+        var remaining = InstancesOf(instance.Component).Remove(KeyOf(instance));
         return new AssignmentTable
         {
-            ByComponent = left.IsEmpty ? ByComponent.Remove(instance.Component) : ByComponent.SetItem(instance.Component, left),
+            ByComponent = remaining.IsEmpty ? ByComponent.Remove(instance.Component) : ByComponent.SetItem(instance.Component, remaining),
             ByNode = RemoveFrom(old),
             Count = Count - 1,
         };
@@ -69,5 +69,5 @@ public sealed record AssignmentTable
     private ImmutableSortedDictionary<long, Assignment> InstancesOf(string component) => ByComponent.GetValueOrDefault(component, NoInstances);
 
     private ImmutableDictionary<NodeId, ImmutableSortedSet<InstanceId>> RemoveFrom(Assignment old) =>
-        ByNode[old.Node].Remove(old.Instance) is { IsEmpty: false } left ? ByNode.SetItem(old.Node, left) : ByNode.Remove(old.Node);
+        ByNode[old.Node].Remove(old.Instance) is { IsEmpty: false } remaining ? ByNode.SetItem(old.Node, remaining) : ByNode.Remove(old.Node);
 }

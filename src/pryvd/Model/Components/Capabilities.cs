@@ -17,7 +17,7 @@ public static class Capabilities
     ];
 
     /// <summary>Converts a name to upper case and removes the CAP_ prefix.</summary>
-    public static string Name(string text) => text.ToUpperInvariant() is var name && name.StartsWith(Prefix, StringComparison.Ordinal) ? name[Prefix.Length..] : name;
+    public static string Normalize(string text) => text.ToUpperInvariant() is var name && name.StartsWith(Prefix, StringComparison.Ordinal) ? name[Prefix.Length..] : name;
 
     /// <summary>Returns the kernel's bit mask for the capabilities.</summary>
     public static ulong Mask(IEnumerable<string> names) => names.Aggregate(0UL, (mask, name) => mask | (1UL << All.IndexOf(name)));

@@ -14,5 +14,5 @@ public static class CleanShutdown
 
     /// <summary>Whether the machine was shut down and the last round did not succeed. No failover starts by itself then.</summary>
     public static bool LacksLastWrites(ClusterState state, Assignment assignment, StandbyCopy? copy) =>
-        StoppedAtMs(state, assignment) is { } stoppedAtMs && (copy?.MomentMs ?? 0) < stoppedAtMs;
+        StoppedAtMs(state, assignment) is { } stoppedAtMs && (copy?.SnapshotTimeMs ?? 0) < stoppedAtMs;
 }

@@ -16,7 +16,7 @@ public sealed record Component
     public required long Version { get; init; }
 
     /// <summary>
-    /// The version since which the runtime settings are unchanged (<see cref="RunPart"/>). Never greater than
+    /// The version since which the runtime settings are unchanged (<see cref="RuntimeSpec"/>). Never greater than
     /// <see cref="Version"/>.
     /// </summary>
     public required long RunVersion { get; init; }
@@ -28,7 +28,7 @@ public sealed record Component
     public required bool Deleting { get; init; }
 
     /// <summary>What happens to the component's data after deletion.</summary>
-    public LeftData LeftData { get; init; } = LeftData.Stays;
+    public DataRetention DataRetention { get; init; } = DataRetention.Stays;
 
     /// <summary>Index of the command that purged all of the component's earlier data, or 0.</summary>
     public long EmptyFrom { get; init; }
@@ -42,7 +42,7 @@ public sealed record Component
     public long Released { get; init; }
 
     /// <summary>True if the release hook of the current version has yet to run.</summary>
-    public bool IsToRelease => Spec.Hooks.ContainsKey(HookNames.Release) && Released != RunVersion;
+    public bool IsReleasePending => Spec.Hooks.ContainsKey(HookNames.Release) && Released != RunVersion;
 
     /// <summary>Index of the command that last changed this record.</summary>
     public required LogIndex Changed { get; init; }

@@ -73,7 +73,7 @@ public sealed record ComponentSpec
 
     /// <summary>
     /// The boundary that an instance and all copies of its data must stay within: <c>datacenter</c>, <c>group</c> or a tag key.
-    /// Empty for no restriction (<see cref="Stays"/>).
+    /// Empty for no restriction (<see cref="DataResidency"/>).
     /// </summary>
     public string StaysIn { get; init; } = "";
 
@@ -108,7 +108,7 @@ public sealed record ComponentSpec
     public UpdatePolicy? Update { get; init; }
 
     /// <summary>The update policy in the file, or the default policy.</summary>
-    public UpdatePolicy Updating => Update ?? UpdatePolicy.Default;
+    public UpdatePolicy EffectiveUpdatePolicy => Update ?? UpdatePolicy.Default;
 
     public LogPolicy Logs { get; init; } = LogPolicy.Default;
 
@@ -155,14 +155,14 @@ public sealed record ComponentSpec
     public IReadOnlyDictionary<string, string> Folders { get; init; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
 
     /// <summary>The specs of the processes to run: the parts, or this spec if it has none.</summary>
-    public IReadOnlyList<ComponentSpec> Programs => Parts.Count > 0 ? Parts : [this];
+    public IReadOnlyList<ComponentSpec> ProcessSpecs => Parts.Count > 0 ? Parts : [this];
 
     /// <summary>
     /// The processes of all parts, with their names. If a part has several, the first has the part's name, ports, hooks and
     /// aliases. The others are named like <c>worker-2</c> and <c>worker-3</c> and are listed last, so that the other parts keep
     /// their addresses.
     /// </summary>
-    public IEnumerable<(string Name, ComponentSpec Part)> PartPrograms => Parts.Select(part => (part.Name, part))
+    public IEnumerable<(string Name, ComponentSpec Part)> PartProcesses => Parts.Select(part => (part.Name, part))
         .Concat(Parts.SelectMany(part => Enumerable.Range(2, Math.Max(0, part.Count - 1)).Select(number => (NameOfCopy(part.Name, number), part))));
 
     /// <summary>Returns the name of an additional process of a part.</summary>
@@ -170,10 +170,10 @@ public sealed record ComponentSpec
     public static string NameOfCopy(string part, int number) => string.Create(CultureInfo.InvariantCulture, $"{part}-{number}");
 
     /// <summary>All artifacts that a node needs to run the component.</summary>
-    public IEnumerable<ArtifactRef> Artifacts => Programs.Select(program => program.Artifact).OfType<ArtifactRef>();
+    public IEnumerable<ArtifactRef> Artifacts => ProcessSpecs.Select(process => process.Artifact).OfType<ArtifactRef>();
 
     /// <summary>Maximum duration of a stop. Grace periods add up, because a part waits for the parts that depend on it.</summary>
-    public int LongestStopMs => (int)Math.Min(int.MaxValue, Programs.Sum(program => (long)program.Stop.GraceMs));
+    public int MaxStopMs => (int)Math.Min(int.MaxValue, ProcessSpecs.Sum(process => (long)process.Stop.GraceMs));
 
     /// <summary>
     /// Interval at which standbys are updated: 0 for no standbys, null if the file does not specify it (<see cref="Standbys"/>).
@@ -198,7 +198,7 @@ public sealed record ComponentSpec
     public bool MayRunElsewhere => Home == HomePolicy.Anywhere && !OnEachNode;
 
     /// <summary>Whether there is a health check beyond the process being alive.</summary>
-    public bool IsProbed => Programs.Any(program => program.Checks.Any(check => check.Kind != CheckKind.Process));
+    public bool IsProbed => ProcessSpecs.Any(process => process.Checks.Any(check => check.Kind != CheckKind.Process));
 
     /// <summary>Whether an instance owns a data folder whose loss must be detected (invariant 11).</summary>
     public bool KeepsData => Home != HomePolicy.Anywhere;

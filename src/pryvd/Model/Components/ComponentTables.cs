@@ -26,7 +26,7 @@ public sealed record ComponentTables
     public VersionTable Versions { get; init; } = VersionTable.Empty;
 
     /// <summary>Data left behind by removed instances.</summary>
-    public ImmutableSortedDictionary<InstanceId, LeftHome> LeftHomes { get; init; } = ImmutableSortedDictionary<InstanceId, LeftHome>.Empty;
+    public ImmutableSortedDictionary<InstanceId, OrphanedHome> OrphanedHomes { get; init; } = ImmutableSortedDictionary<InstanceId, OrphanedHome>.Empty;
 
     /// <summary>
     /// Grace periods of planned stops in progress: the extra milliseconds for which a node keeps its instances.
@@ -34,7 +34,7 @@ public sealed record ComponentTables
     public ImmutableDictionary<NodeId, long> Graces { get; init; } = ImmutableDictionary<NodeId, long>.Empty;
 
     /// <summary>Returns true if components, assignments and grace periods are unchanged. Statuses may differ.</summary>
-    public bool OrdersTheSameAs(ComponentTables other) =>
+    public bool HasSameDesiredState(ComponentTables other) =>
         ReferenceEquals(Components, other.Components) && ReferenceEquals(Assignments, other.Assignments) && ReferenceEquals(Graces, other.Graces);
 
     /// <summary>Returns the instance's status under its current assignment, or null if none has been reported yet.</summary>
@@ -45,9 +45,9 @@ public sealed record ComponentTables
     /// Returns true if the instance is healthy in the version and restart that were last assigned, or has completed its single
     /// run.
     /// </summary>
-    public bool IsWell(Assignment held) => StatusOf(held) is { } status
-        && (RunOnce.IsDone(held, status) || (status.State == InstanceState.Healthy && status.SpecVersion == held.RunVersion && status.Restart == held.Restart));
+    public bool IsHealthyAndCurrent(Assignment assignment) => StatusOf(assignment) is { } status
+        && (RunOnce.IsDone(assignment, status) || (status.State == InstanceState.Healthy && status.SpecVersion == assignment.RunVersion && status.Restart == assignment.Restart));
 
     /// <summary>Returns true if the instance should run and is healthy, in any version.</summary>
-    public bool IsServing(Assignment held) => held.Wanted && StatusOf(held)?.State == InstanceState.Healthy;
+    public bool IsServing(Assignment assignment) => assignment.Wanted && StatusOf(assignment)?.State == InstanceState.Healthy;
 }

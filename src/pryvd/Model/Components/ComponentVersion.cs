@@ -1,7 +1,7 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>The outcome of a component version.</summary>
-public enum VersionFate
+public enum VersionOutcome
 {
     /// <summary>The version is current, or was superseded before it ran.</summary>
     Open,
@@ -31,7 +31,7 @@ public sealed record ComponentVersion
 
     public required string Cause { get; init; }
 
-    public VersionFate Fate { get; init; } = VersionFate.Open;
+    public VersionOutcome Fate { get; init; } = VersionOutcome.Open;
 
     /// <summary>The reason why the version failed.</summary>
     public string Reason { get; init; } = "";

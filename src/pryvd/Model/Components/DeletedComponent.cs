@@ -16,27 +16,27 @@ public sealed record DeletedComponent(string Name, long Version, LogIndex Delete
     /// <summary>
     /// Cluster time until which the data and versions are retained. 0 if they are retained forever or were purged.
     /// </summary>
-    public long EndsMs { get; init; }
+    public long ExpiresMs { get; init; }
 
     /// <summary>See <see cref="Component.EmptyFrom"/>.</summary>
     public long EmptyFrom { get; init; }
 
-    public LeftData LeftData
+    public DataRetention DataRetention
     {
         get
         {
             if (EmptyFrom >= Deleted.Value)
             {
-                return LeftData.Purged;
+                return DataRetention.Purged;
             }
 
-            return EndsMs > 0 ? LeftData.Expires : LeftData.Stays;
+            return ExpiresMs > 0 ? DataRetention.Expires : DataRetention.Stays;
         }
     }
 }
 
 /// <summary>What happens to the data and versions of a deleted component.</summary>
-public enum LeftData
+public enum DataRetention
 {
     /// <summary>
     /// The data is kept until an operator deletes it. This was the behaviour up to 0.3, so data is never lost without prior

@@ -33,11 +33,11 @@ public sealed record FileSpec(string Path, string Template, int Mode, string? Ow
     /// </summary>
     public bool IsWritten { get; init; }
 
-    public string ModeText => TextOf(Mode);
+    public string ModeText => FormatMode(Mode);
 
-    public static string TextOf(int mode) => Convert.ToString(mode, 8).PadLeft(4, '0');
+    public static string FormatMode(int mode) => Convert.ToString(mode, 8).PadLeft(4, '0');
 
     /// <summary>Returns null if the text is not a valid mode. Only read, write and execute permissions are allowed.</summary>
-    public static int? ReadMode(string text) =>
+    public static int? ParseMode(string text) =>
         text.Length is 3 or 4 && text.All(digit => digit is >= '0' and <= '7') && (text.Length == 3 || text[0] == '0') ? Convert.ToInt32(text, 8) : null;
 }

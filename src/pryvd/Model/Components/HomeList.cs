@@ -4,17 +4,17 @@ namespace Pryvd.Model.Components;
 /// The instances that have data on a node, whether or not they are still assigned to it. A node sends the full list to each
 /// leader once, and afterwards only its hash.
 /// </summary>
-/// <param name="Mark">Distinguishes this list from any other. 0 for an empty list.</param>
+/// <param name="Hash">Distinguishes this list from any other. 0 for an empty list.</param>
 /// <param name="Instances">Also empty if only the hash was sent.</param>
-public sealed record HomeList(long Mark, IReadOnlyList<InstanceId> Instances)
+public sealed record HomeList(long Hash, IReadOnlyList<InstanceId> Instances)
 {
     public static readonly HomeList Empty = new(0, []);
 
     /// <summary>The node has not scanned its homes yet.</summary>
-    public static readonly HomeList Unread = new(-1, []);
+    public static readonly HomeList NotScanned = new(-1, []);
 
-    public bool IsKnown => Mark == 0 || Instances.Count > 0;
+    public bool IsKnown => Hash == 0 || Instances.Count > 0;
 
     /// <summary>Applies a later report of the same node. Keeps this list if the report contains only the same hash.</summary>
-    public HomeList Then(HomeList told) => !told.IsKnown && told.Mark == Mark ? this : told;
+    public HomeList Merge(HomeList reported) => !reported.IsKnown && reported.Hash == Hash ? this : reported;
 }

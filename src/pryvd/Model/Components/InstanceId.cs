@@ -19,7 +19,7 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
     public string Part { get => _part ?? ""; init => _part = value.Length == 0 ? null : value; }
 
     /// <summary>The instance that a part belongs to.</summary>
-    public InstanceId Whole => this with { Part = "" };
+    public InstanceId Parent => this with { Part = "" };
 
     /// <summary>
     /// Ordinal and copy encoded in one number, as used in messages and by the guard. For the first copy it equals the ordinal.
@@ -35,7 +35,7 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
     /// <summary>Creates an id from an encoded number.</summary>
     /// <param name="component">Name of the component.</param>
     /// <param name="number">A value of <see cref="Number"/>. It is external input and may be invalid.</param>
-    public static InstanceId Of(string component, int number) => number < ComponentSpec.MaxCount
+    public static InstanceId FromNumber(string component, int number) => number < ComponentSpec.MaxCount
         ? new InstanceId(component, number)
         : new InstanceId(component, number % ComponentSpec.MaxCount, number / ComponentSpec.MaxCount);
 
@@ -43,7 +43,7 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
     {
         var slash = text.LastIndexOf('/');
         var dot = text.IndexOf('.', slash + 1);
-        var (ordinal, copy) = (Read(text.AsSpan(slash + 1, (dot < 0 ? text.Length : dot) - slash - 1)), dot < 0 ? 0 : Read(text.AsSpan(dot + 1)));
+        var (ordinal, copy) = (ParseNumber(text.AsSpan(slash + 1, (dot < 0 ? text.Length : dot) - slash - 1)), dot < 0 ? 0 : ParseNumber(text.AsSpan(dot + 1)));
         var isId = slash > 0 && Names.IsName(text[..slash]) && ordinal is >= 0 and < ComponentSpec.MaxCount && copy < ComponentSpec.MaxReplicas && (dot < 0 || copy > 0);
         id = isId ? new InstanceId(text[..slash], ordinal, copy) : default;
         return isId;
@@ -53,9 +53,9 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
     public static bool TryParseWithPart(string text, out InstanceId id)
     {
         var end = text.LastIndexOf('/');
-        if (end > 0 && text.IndexOf('/', StringComparison.Ordinal) < end && Names.IsName(text[(end + 1)..]) && TryParse(text[..end], out var whole))
+        if (end > 0 && text.IndexOf('/', StringComparison.Ordinal) < end && Names.IsName(text[(end + 1)..]) && TryParse(text[..end], out var parent))
         {
-            id = whole with { Part = text[(end + 1)..] };
+            id = parent with { Part = text[(end + 1)..] };
             return true;
         }
 
@@ -83,7 +83,7 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
     public override string ToString() => _part is null ? $"{Component}/{Suffix}" : $"{Component}/{Suffix}/{_part}";
 
     /// <summary>Parses a number in canonical form, without leading zeros. Returns -1 for any other text.</summary>
-    private static int Read(ReadOnlySpan<char> text) =>
+    private static int ParseNumber(ReadOnlySpan<char> text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && Text(number).AsSpan().SequenceEqual(text) ? number : -1;
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);

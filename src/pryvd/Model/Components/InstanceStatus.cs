@@ -45,10 +45,10 @@ public sealed record InstanceStatus(
     InstanceId Instance, NodeId Node, long Generation, long SpecVersion, long Restart, InstanceState State, string Detail, long SinceMs, LogIndex Changed)
 {
     /// <summary>The code that the node reported with the detail. Nodes report none before command set 5.</summary>
-    public StatusNote ReportedNote { get; init; }
+    public StatusReason ReportedNote { get; init; }
 
-    public StatusNote Note => ReportedNote == StatusNote.None ? LegacyStatusText.Decode(Detail) : ReportedNote;
+    public StatusReason Reason => ReportedNote == StatusReason.None ? LegacyStatusText.Decode(Detail) : ReportedNote;
 
     /// <summary>For the status of a part, the status of its instance. Otherwise null.</summary>
-    public InstanceStatus? Whole { get; init; }
+    public InstanceStatus? Parent { get; init; }
 }

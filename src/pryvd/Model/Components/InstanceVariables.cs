@@ -104,10 +104,10 @@ public static class InstanceVariables
     /// The variables that differ between instances. Prepare steps cannot use them, because they run once for all instances of a
     /// version.
     /// </summary>
-    public static readonly IReadOnlyList<string> OfOneInstance = [Instance, Ordinal, Data, Generation, Epoch];
+    public static readonly IReadOnlyList<string> PerInstance = [Instance, Ordinal, Data, Generation, Epoch];
 
     /// <summary>The variables with host paths, which are meaningless inside a container.</summary>
-    public static readonly IReadOnlyList<string> OfMachine = [Artifact, Socket];
+    public static readonly IReadOnlyList<string> HostPaths = [Artifact, Socket];
 
     /// <summary>
     /// Returns the variable for a port number, such as PRYVD_PORT_HTTP for <c>http</c>. Two ports of a component must not map to
@@ -119,7 +119,7 @@ public static class InstanceVariables
     public static string PrimaryPortOf(string name) => PrimaryPort + Upper(name);
 
     /// <summary>Returns the variables that describe a replica's role and its primary.</summary>
-    public static IEnumerable<string> OfReplicas(ComponentSpec spec) =>
+    public static IEnumerable<string> ForReplicas(ComponentSpec spec) =>
         spec.IsReplicated ? [Role, Copy, Primary, PrimaryAddress, .. spec.Ports.Select(port => PrimaryPortOf(port.Name))] : [];
 
     private static string Upper(string name) => name.ToUpperInvariant().Replace('-', '_').Replace('.', '_');

@@ -17,14 +17,14 @@ public static class LegacyStatusText
 
     private static readonly (string Current, string Legacy)[] Phrases =
     [
-        (StatusNotes.FormerFile, OutdatedFile),
-        (StatusNotes.TemplateRefused, TemplateLimit),
-        (StatusNotes.NotAgain, CannotRestart),
-        (StatusNotes.Releasing, Releasing),
-        (StatusNotes.DeletesFormerUsers, DeletingUsers),
-        (StatusNotes.HasFormerUsers, UsersRemain),
-        (StatusNotes.GivenUp, VersionFailed),
-        (StatusNotes.PortTaken, PortTaken),
+        (StatusReasons.FormerFile, OutdatedFile),
+        (StatusReasons.TemplateRefused, TemplateLimit),
+        (StatusReasons.CannotRestart, CannotRestart),
+        (StatusReasons.Releasing, Releasing),
+        (StatusReasons.DeletesRemovedUsers, DeletingUsers),
+        (StatusReasons.HasRemovedUsers, UsersRemain),
+        (StatusReasons.GivenUp, VersionFailed),
+        (StatusReasons.PortTaken, PortTaken),
     ];
 
     /// <summary>Rewrites a detail so that nodes of 0.4 recognize its note.</summary>
@@ -39,50 +39,50 @@ public static class LegacyStatusText
     }
 
     /// <summary>Returns the note of a status that was recorded without a code.</summary>
-    public static StatusNote Decode(string detail) => detail switch
+    public static StatusReason Decode(string detail) => detail switch
     {
-        "" => StatusNote.None,
-        "it has run once and ended with exit code 0" => StatusNote.Done,
-        "its changed checks have not passed yet" => StatusNote.ChecksAwaited,
-        "its configuration has changed; it waits for a restart" => StatusNote.RestartAwaited,
-        "the files of its new version are being made" => StatusNote.FilesAwaited,
-        "its version was verified" => StatusNote.Verified,
-        DeletingUsers => StatusNote.DeletingRemovedUsers,
+        "" => StatusReason.None,
+        "it has run once and ended with exit code 0" => StatusReason.Done,
+        "its changed checks have not passed yet" => StatusReason.ChecksAwaited,
+        "its configuration has changed; it waits for a restart" => StatusReason.RestartAwaited,
+        "the files of its new version are being made" => StatusReason.FilesAwaited,
+        "its version was verified" => StatusReason.Verified,
+        DeletingUsers => StatusReason.DeletingRemovedUsers,
         _ => DecodePhrase(detail),
     };
 
-    private static StatusNote DecodePhrase(string detail)
+    private static StatusReason DecodePhrase(string detail)
     {
         if (detail.Contains(TemplateLimit, StringComparison.Ordinal))
         {
-            return StatusNote.TemplateRefused;
+            return StatusReason.TemplateRefused;
         }
 
         if (detail.Contains(OutdatedFile, StringComparison.Ordinal))
         {
-            return StatusNote.FormerFile;
+            return StatusReason.FormerFile;
         }
 
         if (detail.Contains(PortTaken, StringComparison.Ordinal))
         {
-            return StatusNote.PortTaken;
+            return StatusReason.PortTaken;
         }
 
         if (detail.EndsWith(Releasing, StringComparison.Ordinal))
         {
-            return StatusNote.Releasing;
+            return StatusReason.Releasing;
         }
 
         if (detail.StartsWith("version ", StringComparison.Ordinal) && detail.Contains(VersionFailed, StringComparison.Ordinal))
         {
-            return StatusNote.GivenUp;
+            return StatusReason.GivenUp;
         }
 
         if (detail.Contains(CannotRestart, StringComparison.Ordinal))
         {
-            return StatusNote.CannotRestart;
+            return StatusReason.CannotRestart;
         }
 
-        return detail.StartsWith(UsersRemain, StringComparison.Ordinal) ? StatusNote.RemovedUsersRemain : StatusNote.None;
+        return detail.StartsWith(UsersRemain, StringComparison.Ordinal) ? StatusReason.RemovedUsersRemain : StatusReason.None;
     }
 }

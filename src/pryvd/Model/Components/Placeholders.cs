@@ -12,7 +12,7 @@ public static class Placeholders
     public static IReadOnlyList<string> NamesIn(string text)
     {
         var names = new List<string>();
-        Fill(text, name =>
+        Expand(text, name =>
         {
             names.Add(name);
             return "";
@@ -20,7 +20,7 @@ public static class Placeholders
         return names;
     }
 
-    /// <summary>Escapes a text, so that <see cref="Fill"/> returns the original whatever it contains.</summary>
+    /// <summary>Escapes a text, so that <see cref="Expand"/> returns the original whatever it contains.</summary>
     public static string Escape(string text)
     {
         var last = text.LastIndexOf('}');
@@ -28,17 +28,17 @@ public static class Placeholders
     }
 
     /// <summary>Replaces each placeholder with the value that <paramref name="valueOf"/> returns.</summary>
-    public static string Fill(string text, Func<string, string> valueOf)
+    public static string Expand(string text, Func<string, string> valueOf)
     {
-        var filled = new StringBuilder(text.Length);
+        var expanded = new StringBuilder(text.Length);
         var at = 0;
         while (text.IndexOf("${", at, StringComparison.Ordinal) is >= 0 and var start && text.IndexOf('}', start) is >= 0 and var end)
         {
             var isEscaped = start > at && text[start - 1] == '$';
-            filled.Append(text, at, start - at - (isEscaped ? 1 : 0)).Append(isEscaped ? "${" : valueOf(text[(start + 2)..end]));
+            expanded.Append(text, at, start - at - (isEscaped ? 1 : 0)).Append(isEscaped ? "${" : valueOf(text[(start + 2)..end]));
             at = isEscaped ? start + 2 : end + 1;
         }
 
-        return filled.Append(text, at, text.Length - at).ToString();
+        return expanded.Append(text, at, text.Length - at).ToString();
     }
 }

@@ -10,14 +10,14 @@ public static class RouteTable
     /// Returns the routes of all components sorted by host, including hosts without a healthy instance. Targets are sorted by
     /// instance.
     /// </summary>
-    public static IReadOnlyList<Route> Of(ClusterState state)
+    public static IReadOnlyList<Route> Build(ClusterState state)
     {
         var hosts = new SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>>(StringComparer.Ordinal);
         foreach (var component in state.Running.Components.Values.Where(item => !item.Deleting))
         {
             foreach (var route in component.Spec.Routes)
             {
-                NamesOf(state, component, route).ToList().ForEach(host => At(hosts, host, route.Path));
+                NamesOf(state, component, route).ToList().ForEach(host => GetOrAddTargets(hosts, host, route.Path));
             }
         }
 
@@ -32,9 +32,9 @@ public static class RouteTable
         })];
     }
 
-    private static IEnumerable<string> NamesOf(ClusterState state, Component component, RouteSpec route) => HostPattern.Of(route.Host, default) == route.Host
+    private static IEnumerable<string> NamesOf(ClusterState state, Component component, RouteSpec route) => HostPattern.ForInstance(route.Host, default) == route.Host
         ? [route.Host]
-        : state.Running.Assignments.Of(component.Name).Select(held => HostPattern.Of(route.Host, held.Instance)).Distinct(StringComparer.Ordinal);
+        : state.Running.Assignments.ForComponent(component.Name).Select(assignment => HostPattern.ForInstance(route.Host, assignment.Instance)).Distinct(StringComparer.Ordinal);
 
     private static void Add(SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>> hosts, ClusterState state, Assignment assignment)
     {
@@ -46,15 +46,15 @@ public static class RouteTable
         // An instance has the routes of its assigned spec, which may be older than the component's.
         foreach (var route in assignment.Spec.Routes.Where(route => route.ToFollowers == (assignment.Role == InstanceRole.Follower)))
         {
-            At(hosts, HostPattern.Of(route.Host, assignment.Instance), route.Path)
+            GetOrAddTargets(hosts, HostPattern.ForInstance(route.Host, assignment.Instance), route.Path)
                 .Add(new RouteTarget(assignment.Instance, node.Name, node.Host, assignment.Ports[route.Port], assignment.Generation)
                 {
-                    IsHttps = assignment.Spec.Programs.Any(program => program.Checks.Any(check => check.Kind == CheckKind.Https && check.Port == route.Port)),
+                    IsHttps = assignment.Spec.ProcessSpecs.Any(process => process.Checks.Any(check => check.Kind == CheckKind.Https && check.Port == route.Port)),
                 });
         }
     }
 
-    private static List<RouteTarget> At(SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>> hosts, string host, string path)
+    private static List<RouteTarget> GetOrAddTargets(SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>> hosts, string host, string path)
     {
         if (!hosts.TryGetValue(host, out var paths))
         {
@@ -72,7 +72,7 @@ public static class RouteTable
     /// <summary>Returns true if the instance is healthy, as far as the cluster knows, and its node is responsive.</summary>
     public static bool IsServing(ClusterState state, Assignment assignment, Node node) => state.Running.IsServing(assignment) && MayServe(node);
 
-    private static bool MayServe(Node node) => !node.IsSilent && !node.IsGone;
+    private static bool MayServe(Node node) => !node.IsUnresponsive && !node.IsRemoved;
 }
 
 /// <summary>The targets of one host name.</summary>

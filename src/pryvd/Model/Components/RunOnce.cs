@@ -11,17 +11,17 @@ public static class RunOnce
     public static readonly CheckSpec Check = new("run-once", CheckKind.Process, "", Once, [], 1_000, 1_000, 1, 1, 0);
 
     /// <summary>Returns true if the spec runs once. A spec with parts does only if all its parts do.</summary>
-    public static bool IsOf(ComponentSpec spec) =>
-        spec.Parts.Count > 0 ? spec.Parts.All(IsOf) : spec.Checks.Any(check => check is { Kind: CheckKind.Process, Path: Once });
+    public static bool AppliesTo(ComponentSpec spec) =>
+        spec.Parts.Count > 0 ? spec.Parts.All(AppliesTo) : spec.Checks.Any(check => check is { Kind: CheckKind.Process, Path: Once });
 
     /// <summary>
     /// Returns true if the instance has completed its current assignment, and no new version or restart was requested since.
     /// </summary>
-    public static bool IsDone(Assignment held, InstanceStatus? status) => status is { State: InstanceState.Stopped, Note: StatusNote.Done } && IsOfOrder(held, status);
+    public static bool IsDone(Assignment assignment, InstanceStatus? status) => status is { State: InstanceState.Stopped, Reason: StatusReason.Done } && MatchesAssignment(assignment, status);
 
     /// <summary>Returns true if the instance has exhausted its retries and will not be restarted.</summary>
-    public static bool HasGivenUp(Assignment held, InstanceStatus? status) => status is { State: InstanceState.GaveUp } && IsOfOrder(held, status);
+    public static bool HasFailedPermanently(Assignment assignment, InstanceStatus? status) => status is { State: InstanceState.GaveUp } && MatchesAssignment(assignment, status);
 
-    private static bool IsOfOrder(Assignment held, InstanceStatus status) =>
-        held.Wanted && status.SpecVersion == held.RunVersion && status.Restart == held.Restart && IsOf(held.Spec);
+    private static bool MatchesAssignment(Assignment assignment, InstanceStatus status) =>
+        assignment.Wanted && status.SpecVersion == assignment.RunVersion && status.Restart == assignment.Restart && AppliesTo(assignment.Spec);
 }

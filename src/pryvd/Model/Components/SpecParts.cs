@@ -141,10 +141,10 @@ public sealed record CheckSpec(
     int IntervalMs, int TimeoutMs, int Failures, int Successes, int StartupMs)
 {
     /// <summary>The Host header of an HTTP check, or null to use the target address.</summary>
-    public string? Host => AsksForPath && Command is [var host] ? host : null;
+    public string? Host => IsHttp && Command is [var host] ? host : null;
 
     /// <summary>True for HTTP and HTTPS checks.</summary>
-    public bool AsksForPath => Kind is CheckKind.Http or CheckKind.Https;
+    public bool IsHttp => Kind is CheckKind.Http or CheckKind.Https;
 
     public bool Equals(CheckSpec? other) =>
         other is not null && Name == other.Name && Kind == other.Kind && Port == other.Port && Path == other.Path && Command.SequenceEqual(other.Command)
@@ -159,7 +159,7 @@ public sealed record Resources(int CpuMillis, int MemoryMb)
     public static readonly Resources None = new(0, 0);
 
     /// <summary>Returns the total resources of all processes of an instance.</summary>
-    public static Resources Of(IEnumerable<ComponentSpec> parts) =>
+    public static Resources Sum(IEnumerable<ComponentSpec> parts) =>
         parts.Aggregate(None, (sum, part) => new Resources(sum.CpuMillis + (part.Count * part.Resources.CpuMillis), sum.MemoryMb + (part.Count * part.Resources.MemoryMb)));
 }
 

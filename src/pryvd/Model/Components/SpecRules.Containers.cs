@@ -3,38 +3,38 @@ namespace Pryvd.Model.Components;
 /// <summary>Validation of additional container settings.</summary>
 public static partial class SpecRules
 {
-    private const int MostTexts = 64;
+    private const int MaxSettingValues = 64;
 
-    private static IEnumerable<SpecProblem> Container(ComponentSpec spec, bool hasVars)
+    private static IEnumerable<SpecError> Container(ComponentSpec spec, bool hasVars)
     {
         if (spec.Image is null && spec.Container.Count > 0)
         {
-            yield return new SpecProblem(spec.Container.ContainsKey(ContainerSettings.Entrypoint) ? ContainerSettings.Entrypoint : "container", "this setting is only for containers, but there is no image; add image, or remove the setting");
+            yield return new SpecError(spec.Container.ContainsKey(ContainerSettings.Entrypoint) ? ContainerSettings.Entrypoint : "container", "this setting is only for containers, but there is no image; add image, or remove the setting");
         }
 
-        foreach (var (name, texts) in spec.Container)
+        foreach (var (name, values) in spec.Container)
         {
             var path = name == ContainerSettings.Entrypoint ? name : $"container.{name}";
-            if (texts.Count > MostTexts)
+            if (values.Count > MaxSettingValues)
             {
-                yield return TooMany(path, texts.Count, MostTexts);
+                yield return TooMany(path, values.Count, MaxSettingValues);
             }
 
             var setting = ContainerSettings.All.FirstOrDefault(known => known.Name == name);
-            if (name != ContainerSettings.Entrypoint && (setting is null || texts.Count == 0 || (setting.Kind != ContainerSettingKind.List && texts.Count > 1)))
+            if (name != ContainerSettings.Entrypoint && (setting is null || values.Count == 0 || (setting.Kind != ContainerSettingKind.List && values.Count > 1)))
             {
-                yield return new SpecProblem(path, $"'{Clip.To(name, 64)}' is unknown or has the wrong number of values; the settings are {string.Join(", ", ContainerSettings.All.Select(known => known.Name))}");
+                yield return new SpecError(path, $"'{Clip.To(name, 64)}' is unknown or has the wrong number of values; the settings are {string.Join(", ", ContainerSettings.All.Select(known => known.Name))}");
                 continue;
             }
 
-            if (texts.FirstOrDefault(text => text.Length > (setting is null ? SpecLimits.ArgumentCharacters : SpecLimits.SettingCharacters) || text.Contains('\0') || setting?.Fits(text) == false) is { } odd)
+            if (values.FirstOrDefault(text => text.Length > (setting is null ? SpecLimits.ArgumentCharacters : SpecLimits.SettingCharacters) || text.Contains('\0') || setting?.Matches(text) == false) is { } invalid)
             {
-                yield return new SpecProblem(path, $"'{Clip.To(odd, 64)}' is not valid here; expected {setting?.Expected ?? "a word"}");
+                yield return new SpecError(path, $"'{Clip.To(invalid, 64)}' is not valid here; expected {setting?.Expected ?? "a word"}");
             }
 
-            if ((setting is null || name == ContainerSettings.Shares) && texts.Select(text => UnknownVariable(text, GivenToInstance(spec).Concat(spec.Environment.Keys), hasVars)).FirstOrDefault(problem => problem is not null) is { } unknown)
+            if ((setting is null || name == ContainerSettings.Shares) && values.Select(text => UnknownVariable(text, VariablesOfInstance(spec).Concat(spec.Environment.Keys), hasVars)).FirstOrDefault(error => error is not null) is { } unknown)
             {
-                yield return new SpecProblem(path, unknown);
+                yield return new SpecError(path, unknown);
             }
         }
     }

@@ -4,15 +4,15 @@ namespace Pryvd.Model.Components;
 public static partial class SpecRules
 {
     private const string IdPrefix = "sha256:";
-    private const int MostDataPaths = 64;
+    private const int MaxDataPaths = 64;
 
-    private static IEnumerable<SpecProblem> Image(ComponentSpec spec, bool isPart = false)
+    private static IEnumerable<SpecError> Image(ComponentSpec spec, bool isPart = false)
     {
         if (spec.Image is not { } image)
         {
             if (spec.Driver == Driver.Container || spec.Artifact?.Format == ArtifactFormat.Image)
             {
-                yield return new SpecProblem("driver", "a container needs an image; add image, or choose another driver");
+                yield return new SpecError("driver", "a container needs an image; add image, or choose another driver");
             }
 
             yield break;
@@ -20,45 +20,45 @@ public static partial class SpecRules
 
         if (spec.Driver != Driver.Container || spec.Artifact?.Format != ArtifactFormat.Image)
         {
-            yield return new SpecProblem("driver", $"an image runs as a container, but the driver is {spec.Driver.Word()}; remove either driver or image");
+            yield return new SpecError("driver", $"an image runs as a container, but the driver is {spec.Driver.Word()}; remove either driver or image");
         }
 
         if (!image.Id.StartsWith(IdPrefix, StringComparison.Ordinal) || image.Id.Length != IdPrefix.Length + 64 || image.Id.AsSpan(IdPrefix.Length).IndexOfAnyExcept("0123456789abcdef") >= 0
             || image.Name.Length is 0 or > SpecLimits.PathCharacters)
         {
-            yield return new SpecProblem("image", "an image needs a name, and an id of 'sha256:' followed by 64 lower-case hexadecimal digits");
+            yield return new SpecError("image", "an image needs a name, and an id of 'sha256:' followed by 64 lower-case hexadecimal digits");
         }
 
         if (image.Group is { } group && (spec.User is null || !IsUserName(group)))
         {
-            yield return new SpecProblem("user", $"':{Clip.To(group, 64)}' is not a valid group of a user; write USER:GROUP, with names or numbers");
+            yield return new SpecError("user", $"':{Clip.To(group, 64)}' is not a valid group of a user; write USER:GROUP, with names or numbers");
         }
 
         if (spec.Prepare.Count > 0)
         {
-            yield return new SpecProblem("prepare", "prepare steps run on the machine, where the image's files are not available; do this when the image is built, or in its command");
+            yield return new SpecError("prepare", "prepare steps run on the machine, where the image's files are not available; do this when the image is built, or in its command");
         }
 
         if (spec.Files.Any(file => file.Owner is not null))
         {
-            yield return new SpecProblem("files", "the files of a container belong to its user; remove owner");
+            yield return new SpecError("files", "the files of a container belong to its user; remove owner");
         }
 
         if (spec.Hooks.ContainsKey(HookNames.Backup))
         {
-            yield return new SpecProblem($"hooks.{HookNames.Backup}", $"a container cannot see the folder for the backup copy; pause its writes with the hooks {HookNames.Freeze} and {HookNames.Thaw} instead");
+            yield return new SpecError($"hooks.{HookNames.Backup}", $"a container cannot see the folder for the backup copy; pause its writes with the hooks {HookNames.Freeze} and {HookNames.Thaw} instead");
         }
 
-        if (image.Data.Count > MostDataPaths || (image.Data.Count == 0 && !isPart))
+        if (image.Data.Count > MaxDataPaths || (image.Data.Count == 0 && !isPart))
         {
-            yield return new SpecProblem("data", $"a container must have {(isPart ? 0 : 1)} to {MostDataPaths} data folders");
+            yield return new SpecError("data", $"a container must have {(isPart ? 0 : 1)} to {MaxDataPaths} data folders");
         }
 
         for (var i = 0; i < image.Data.Count; i++)
         {
             if (!IsFolderPath(image.Data[i]) || image.Data.Take(i).Contains(image.Data[i], StringComparer.Ordinal))
             {
-                yield return new SpecProblem(image.Data.Count > 1 ? $"data[{i}]" : "data", $"'{Clip.To(image.Data[i], 64)}' is not a valid, unique folder in the container; give each an absolute path such as /data");
+                yield return new SpecError(image.Data.Count > 1 ? $"data[{i}]" : "data", $"'{Clip.To(image.Data[i], 64)}' is not a valid, unique folder in the container; give each an absolute path such as /data");
             }
         }
     }

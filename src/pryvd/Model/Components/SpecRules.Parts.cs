@@ -3,15 +3,15 @@ namespace Pryvd.Model.Components;
 /// <summary>Validation of components with parts.</summary>
 public static partial class SpecRules
 {
-    private const int LongestAddress = 45;
+    private const int MaxAddressLength = 45;
 
     /// <summary>The parent of the folders that parts do not share with each other.</summary>
-    public const string OwnFolders = "parts";
+    public const string PrivateFolders = "parts";
 
-    private static IReadOnlyList<SpecProblem> ProblemsOfParts(ComponentSpec spec, bool hasVars) =>
+    private static IReadOnlyList<SpecError> ValidateWithParts(ComponentSpec spec, bool hasVars) =>
     [
         .. Identity(spec),
-        .. spec.Unit.Count > 0 ? [new SpecProblem("unit", "parts are processes or containers, which have no unit; remove unit")] : Array.Empty<SpecProblem>(),
+        .. spec.Unit.Count > 0 ? [new SpecError("unit", "parts are processes or containers, which have no unit; remove unit")] : Array.Empty<SpecError>(),
         .. Parts(spec, hasVars),
         .. Ports(spec),
         .. PortsOfParts(spec),
@@ -22,12 +22,12 @@ public static partial class SpecRules
         .. Size(spec),
     ];
 
-    private static IEnumerable<SpecProblem> Parts(ComponentSpec spec, bool hasVars)
+    private static IEnumerable<SpecError> Parts(ComponentSpec spec, bool hasVars)
     {
         // Sums the counts instead of enumerating the processes, because a file may request two billion.
-        if (spec.Parts.Sum(part => Math.Max(1L, part.Count)) is > SpecLimits.Parts and var programs)
+        if (spec.Parts.Sum(part => Math.Max(1L, part.Count)) is > SpecLimits.Parts and var processCount)
         {
-            yield return TooMany("parts", (int)Math.Min(programs, int.MaxValue), SpecLimits.Parts);
+            yield return TooMany("parts", (int)Math.Min(processCount, int.MaxValue), SpecLimits.Parts);
         }
 
         foreach (var part in spec.Parts)
@@ -35,26 +35,26 @@ public static partial class SpecRules
             var path = $"parts.{part.Name}";
             if (!IsComponentName(part.Name) || spec.Parts.Count(other => other.Name == part.Name) > 1)
             {
-                yield return new SpecProblem(path, $"'{Clip.To(part.Name, 64)}' is not a valid, unique part name; use at most {SpecLimits.NameCharacters} letters, digits and ._-, starting with a letter or digit");
+                yield return new SpecError(path, $"'{Clip.To(part.Name, 64)}' is not a valid, unique part name; use at most {SpecLimits.NameCharacters} letters, digits and ._-, starting with a letter or digit");
             }
 
-            foreach (var problem in Part(PartOrders.SpecOf(spec, part), hasVars).Concat(Among(spec, part)))
+            foreach (var error in Part(PartAssignments.SpecOf(spec, part), hasVars).Concat(PartReferences(spec, part)))
             {
-                yield return problem with { Path = $"{path}.{problem.Path}" };
+                yield return error with { Path = $"{path}.{error.Path}" };
             }
         }
 
-        if (InCircle(spec) is { } circle)
+        if (FindDependencyCycle(spec) is { } cycle)
         {
-            yield return new SpecProblem($"parts.{circle}.after", "these parts wait for each other, so none would ever start; remove one from 'after'");
+            yield return new SpecError($"parts.{cycle}.after", "these parts wait for each other, so none would ever start; remove one from 'after'");
         }
     }
 
     /// <summary>Validates a part on its own.</summary>
-    private static IEnumerable<SpecProblem> Part(ComponentSpec part, bool hasVars) =>
+    private static IEnumerable<SpecError> Part(ComponentSpec part, bool hasVars) =>
     [
-        .. part.Driver == Driver.Systemd ? [new SpecProblem("driver", "parts are processes or containers; remove driver")] : Array.Empty<SpecProblem>(),
-        .. part.EachBoot ? [new SpecProblem("run", "a part runs at each start of its instance, which includes each boot of the machine; write 'run: once'")] : Array.Empty<SpecProblem>(),
+        .. part.Driver == Driver.Systemd ? [new SpecError("driver", "parts are processes or containers; remove driver")] : Array.Empty<SpecError>(),
+        .. part.EachBoot ? [new SpecError("run", "a part runs at each start of its instance, which includes each boot of the machine; write 'run: once'")] : Array.Empty<SpecError>(),
         .. Artifact(part),
         .. Image(part, isPart: true),
         .. Container(part, hasVars),
@@ -68,63 +68,63 @@ public static partial class SpecRules
     ];
 
     /// <summary>Validates a part's references to other parts.</summary>
-    private static IEnumerable<SpecProblem> Among(ComponentSpec spec, ComponentSpec part)
+    private static IEnumerable<SpecError> PartReferences(ComponentSpec spec, ComponentSpec part)
     {
         if (part.Name == HookNames.Release && spec.Hooks.ContainsKey(HookNames.Release))
         {
-            yield return new SpecProblem("", $"'{HookNames.Release}' is the name of a hook of this component; rename the part");
+            yield return new SpecError("", $"'{HookNames.Release}' is the name of a hook of this component; rename the part");
         }
 
         if (part.Count is < 1 or > SpecLimits.PartCount)
         {
-            yield return new SpecProblem("count", $"count is {part.Count}; a part runs 1 to {SpecLimits.PartCount} processes");
+            yield return new SpecError("count", $"count is {part.Count}; a part runs 1 to {SpecLimits.PartCount} processes");
         }
         else if (Enumerable.Range(2, part.Count - 1).Select(number => ComponentSpec.NameOfCopy(part.Name, number)).FirstOrDefault(name => spec.Parts.Any(other => other.Name == name || other.Names.Contains(name))) is { } copy)
         {
-            yield return new SpecProblem("count", $"another part is already called {copy}, the name that one of these processes would get; rename it");
+            yield return new SpecError("count", $"another part is already called {copy}, the name that one of these processes would get; rename it");
         }
 
         foreach (var (name, stage) in part.After)
         {
             if (name == part.Name || spec.Parts.FirstOrDefault(other => other.Name == name) is not { } other)
             {
-                yield return new SpecProblem($"after.{name}", $"there is no other part '{Clip.To(name, 64)}'; the parts are {string.Join(", ", spec.Parts.Select(item => item.Name))}");
+                yield return new SpecError($"after.{name}", $"there is no other part '{Clip.To(name, 64)}'; the parts are {string.Join(", ", spec.Parts.Select(item => item.Name))}");
             }
-            else if (stage == PartStage.Done && !RunOnce.IsOf(other))
+            else if (stage == PartStage.Done && !RunOnce.AppliesTo(other))
             {
-                yield return new SpecProblem($"after.{name}", $"{name} is never done, because it is restarted when it exits; add 'run: once' to it, or wait until it is {PartStage.Healthy.Word()}");
+                yield return new SpecError($"after.{name}", $"{name} is never done, because it is restarted when it exits; add 'run: once' to it, or wait until it is {PartStage.Healthy.Word()}");
             }
         }
 
         if (part.Network.Length > 0 && part.Image is null)
         {
-            yield return new SpecProblem("network", "a process uses the network of its node; remove network");
+            yield return new SpecError("network", "a process uses the network of its node; remove network");
         }
         else if (part.Network is not ("" or PartNetwork.Node or PartNetwork.None) && !spec.Parts.Any(other => other.Name == part.Network && other is { Image: not null, Network: "" } && other != part))
         {
-            yield return new SpecProblem("network", $"'{Clip.To(part.Network, 64)}' is not a container with its own network; use {PartNetwork.Node}, {PartNetwork.None} or the name of such a part");
+            yield return new SpecError("network", $"'{Clip.To(part.Network, 64)}' is not a container with its own network; use {PartNetwork.Node}, {PartNetwork.None} or the name of such a part");
         }
 
-        if (part.Names.FirstOrDefault(name => !IsComponentName(name) || spec.Parts.Any(other => other.Name == name || (other != part && other.Names.Contains(name)))) is { } taken)
+        if (part.Names.FirstOrDefault(name => !IsComponentName(name) || spec.Parts.Any(other => other.Name == name || (other != part && other.Names.Contains(name)))) is { } conflict)
         {
-            yield return new SpecProblem("names", $"'{Clip.To(taken, 64)}' is not a valid, unique name; use letters, digits and ._-, and not a name of another part");
+            yield return new SpecError("names", $"'{Clip.To(conflict, 64)}' is not a valid, unique name; use letters, digits and ._-, and not a name of another part");
         }
 
         foreach (var (path, folder) in part.Folders)
         {
             if (!IsFolderName(folder))
             {
-                yield return new SpecProblem($"data.{folder}", $"'{Clip.To(folder, 64)}' is not a valid folder name; use letters, digits and ._-, starting with a letter or digit, and not '{OwnFolders}'. For a folder inside another one, append its path: files/incoming");
+                yield return new SpecError($"data.{folder}", $"'{Clip.To(folder, 64)}' is not a valid folder name; use letters, digits and ._-, starting with a letter or digit, and not '{PrivateFolders}'. For a folder inside another one, append its path: files/incoming");
             }
             else if (part.Image?.Data.Contains(path, StringComparer.Ordinal) == false || (part.Image is null && path.Length > 0))
             {
-                yield return new SpecProblem($"data.{folder}", "each folder of a container needs a path in the container; a process has only one folder");
+                yield return new SpecError($"data.{folder}", "each folder of a container needs a path in the container; a process has only one folder");
             }
         }
     }
 
     private static bool IsFolderName(string name) =>
-        name.Split('/') is [var top, ..] && IsFileName(top) && top != OwnFolders && (top.Length == name.Length || IsFolderPath($"/{name}"));
+        name.Split('/') is [var top, ..] && IsFileName(top) && top != PrivateFolders && (top.Length == name.Length || IsFolderPath($"/{name}"));
 
     /// <summary>
     /// Returns true if a container path needs its own mount. A path below another data path is covered by that path's mount,
@@ -137,14 +137,14 @@ public static partial class SpecRules
         folders.GetValueOrDefault(path, "").Contains('/', StringComparison.Ordinal) || !all.Any(other => path.StartsWith(other + "/", StringComparison.Ordinal));
 
     /// <summary>Checks that fixed addresses are unique and all in the same network.</summary>
-    private static IEnumerable<SpecProblem> Addresses(ComponentSpec spec)
+    private static IEnumerable<SpecError> Addresses(ComponentSpec spec)
     {
-        var given = spec.Parts.Where(part => part.Address.Length > 0).ToList();
-        foreach (var part in given)
+        var addressedParts = spec.Parts.Where(part => part.Address.Length > 0).ToList();
+        foreach (var part in addressedParts)
         {
-                    if (ValidatePartAddress(part, given) is { } message)
+                    if (ValidatePartAddress(part, addressedParts) is { } message)
                     {
-                        yield return new SpecProblem($"parts.{part.Name}.address", message);
+                        yield return new SpecError($"parts.{part.Name}.address", message);
                     }
                 }
             }
@@ -156,12 +156,12 @@ public static partial class SpecRules
                     return $"{part.Name} does not have its own address in the network of the instance; remove address";
                 }
 
-                if (PartRange.Of(part.Address) is not { } range)
+                if (PartAddress.Parse(part.Address) is not { } range)
                 {
                     return $"'{Clip.To(part.Address, 64)}' is not a valid address in a container network; write it with its prefix length, such as 172.20.0.5/24";
                 }
 
-                if (addressedParts.Any(other => other != part && PartRange.Of(other.Address) is { } theirs && (theirs.Network != range.Network || theirs.Address == range.Address)))
+                if (addressedParts.Any(other => other != part && PartAddress.Parse(other.Address) is { } theirs && (theirs.Network != range.Network || theirs.Address == range.Address)))
                 {
                     return $"{part.Address} is already in use, or in a different range than the addresses of other parts; all parts share one network";
                 }
@@ -169,13 +169,13 @@ public static partial class SpecRules
                 return null;
             }
 
-    private static IEnumerable<SpecProblem> PortsOfParts(ComponentSpec spec)
+    private static IEnumerable<SpecError> PortsOfParts(ComponentSpec spec)
     {
         foreach (var port in spec.Ports)
         {
             if (ValidatePartPort(spec, port) is { } message)
             {
-                yield return new SpecProblem($"ports.{port.Name}", message);
+                yield return new SpecError($"ports.{port.Name}", message);
             }
         }
     }
@@ -204,7 +204,7 @@ public static partial class SpecRules
             return $"{part.Name} listens on the node itself, on the port that it is assigned; put that number under node, and remove port";
         }
 
-        if (port.Inside is { } inside && OutOf(inside, 1, SpecLimits.MaxPort))
+        if (port.Inside is { } inside && IsOutOfRange(inside, 1, SpecLimits.MaxPort))
         {
             return $"{inside} is not a valid port; use a number from 1 to {SpecLimits.MaxPort}";
         }
@@ -230,17 +230,17 @@ public static partial class SpecRules
 
     /// <summary>Returns true if the text looks like an IPv4 or IPv6 address, in the form that container engines accept.</summary>
     private static bool IsAddress(string text) =>
-        PartRange.NumberOf(text) is not null || (text.Length is > 1 and <= LongestAddress && text.Contains(':', StringComparison.Ordinal) && text.All(c => char.IsAsciiHexDigit(c) || c is ':' or '.'));
+        PartAddress.ParseIPv4(text) is not null || (text.Length is > 1 and <= MaxAddressLength && text.Contains(':', StringComparison.Ordinal) && text.All(c => char.IsAsciiHexDigit(c) || c is ':' or '.'));
 
     /// <summary>Returns a part that can never start because of a dependency cycle, or null if there is no cycle.</summary>
-    private static string? InCircle(ComponentSpec spec)
+    private static string? FindDependencyCycle(ComponentSpec spec)
     {
-        var left = spec.Parts.ToList();
-        while (left.RemoveAll(part => !part.After.Keys.Append(part.Network).Any(name => left.Exists(other => other.Name == name))) > 0)
+        var remaining = spec.Parts.ToList();
+        while (remaining.RemoveAll(part => !part.After.Keys.Append(part.Network).Any(name => remaining.Exists(other => other.Name == name))) > 0)
         {
             // Each pass removes the parts that depend on none of the remaining ones.
         }
 
-        return left.FirstOrDefault()?.Name;
+        return remaining.FirstOrDefault()?.Name;
     }
 }

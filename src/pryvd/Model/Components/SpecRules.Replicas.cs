@@ -3,11 +3,11 @@ namespace Pryvd.Model.Components;
 /// <summary>Validation of replicas.</summary>
 public static partial class SpecRules
 {
-    private static IEnumerable<SpecProblem> Replicas(ComponentSpec spec)
+    private static IEnumerable<SpecError> Replicas(ComponentSpec spec)
     {
-        if (OutOf(spec.Replicas, 1, ComponentSpec.MaxReplicas))
+        if (IsOutOfRange(spec.Replicas, 1, ComponentSpec.MaxReplicas))
         {
-            yield return new SpecProblem("replicas", $"replicas is {spec.Replicas}; an instance has 1 to {ComponentSpec.MaxReplicas} copies, the primary included");
+            yield return new SpecError("replicas", $"replicas is {spec.Replicas}; an instance has 1 to {ComponentSpec.MaxReplicas} copies, the primary included");
         }
 
         if (!spec.IsReplicated)
@@ -17,17 +17,17 @@ public static partial class SpecRules
 
         if (!spec.KeepsData)
         {
-            yield return new SpecProblem("replicas", $"replicas keep copies of an instance's data, but with 'home: {spec.Home.Word()}' there is no data; remove home, or raise count for more instances without data");
+            yield return new SpecError("replicas", $"replicas keep copies of an instance's data, but with 'home: {spec.Home.Word()}' there is no data; remove home, or raise count for more instances without data");
         }
 
         if (!spec.Exclusive)
         {
-            yield return new SpecProblem("replicas", "only one copy may accept writes, but 'exclusive: false' allows two at once; remove exclusive");
+            yield return new SpecError("replicas", "only one copy may accept writes, but 'exclusive: false' allows two at once; remove exclusive");
         }
 
-        if (RunOnce.IsOf(spec))
+        if (RunOnce.AppliesTo(spec))
         {
-            yield return new SpecProblem("replicas", "a component that runs once cannot fail over to a replica; remove replicas");
+            yield return new SpecError("replicas", "a component that runs once cannot fail over to a replica; remove replicas");
         }
     }
 }

@@ -3,21 +3,21 @@ namespace Pryvd.Model.Components;
 /// <summary>Validation of the update policy.</summary>
 public static partial class SpecRules
 {
-    private static IEnumerable<SpecProblem> Update(ComponentSpec spec)
+    private static IEnumerable<SpecError> Update(ComponentSpec spec)
     {
         if (spec.Update is not { } policy)
         {
             yield break;
         }
 
-        if (OutOf(policy.Parallel, 1, ComponentSpec.MaxCount))
+        if (IsOutOfRange(policy.Parallel, 1, ComponentSpec.MaxCount))
         {
-            yield return new SpecProblem("update.parallel", $"parallel must be from 1 to {ComponentSpec.MaxCount}");
+            yield return new SpecError("update.parallel", $"parallel must be from 1 to {ComponentSpec.MaxCount}");
         }
 
-        if (OutOf(policy.Canary, 0, ComponentSpec.MaxCount))
+        if (IsOutOfRange(policy.Canary, 0, ComponentSpec.MaxCount))
         {
-            yield return new SpecProblem("update.canary", $"canary must be from 0 to {ComponentSpec.MaxCount}");
+            yield return new SpecError("update.canary", $"canary must be from 0 to {ComponentSpec.MaxCount}");
         }
 
         if (Time("update.healthy_for", policy.HealthyForMs, 0, SpecLimits.HourMs) is { } healthyFor)
@@ -30,14 +30,14 @@ public static partial class SpecRules
             yield return deadline;
         }
 
-        if (policy.BringsDataBack && (!Standbys.AreOf(spec) || spec.StandbyMs == 0))
+        if (policy.RollsBackData && (!Standbys.AreSupported(spec) || spec.StandbyMs == 0))
         {
-            yield return new SpecProblem("update.rollback", "data is rolled back from a standby, but this component has none: it keeps no data, has replicas or an instance on each node, or has 'standby: none'");
+            yield return new SpecError("update.rollback", "data is rolled back from a standby, but this component has none: it keeps no data, has replicas or an instance on each node, or has 'standby: none'");
         }
 
-        foreach (var problem in policy.Verify is { } verify ? Check(spec, verify, "update.verify", hasVars: true) : [])
+        foreach (var error in policy.Verify is { } verify ? Check(spec, verify, "update.verify", hasVars: true) : [])
         {
-            yield return problem;
+            yield return error;
         }
     }
 }

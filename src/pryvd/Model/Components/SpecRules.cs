@@ -8,8 +8,8 @@ namespace Pryvd.Model.Components;
 /// </summary>
 public static partial class SpecRules
 {
-    private const string RealTime = "SIGRTMIN+";
-    private const int MostRealTime = 30;
+    private const string RealTimePrefix = "SIGRTMIN+";
+    private const int MaxRealTimeOffset = 30;
 
     private static readonly string[] Signals = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGKILL"];
 
@@ -23,12 +23,12 @@ public static partial class SpecRules
     /// stops on SIGRTMIN+3.
     /// </summary>
     public static bool IsStopSignal(string name) => Signals.Contains(name, StringComparer.Ordinal) || RareSignals.Contains(name, StringComparer.Ordinal)
-        || (name.StartsWith(RealTime, StringComparison.Ordinal) && int.TryParse(name.AsSpan(RealTime.Length), System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture, out var number) && number is > 0 and <= MostRealTime);
+        || (name.StartsWith(RealTimePrefix, StringComparison.Ordinal) && int.TryParse(name.AsSpan(RealTimePrefix.Length), System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture, out var number) && number is > 0 and <= MaxRealTimeOffset);
 
     /// <summary>All problems, in the order of the file's keys.</summary>
     /// <param name="spec">What is judged.</param>
     /// <param name="hasVars">Whether <see cref="ClusterVariables"/> may be named. Until 0.6: nodes of 0.1 refuse them.</param>
-    public static IReadOnlyList<SpecProblem> Problems(ComponentSpec spec, bool hasVars = true) => spec.Parts.Count > 0 ? ProblemsOfParts(spec, hasVars) :
+    public static IReadOnlyList<SpecError> Validate(ComponentSpec spec, bool hasVars = true) => spec.Parts.Count > 0 ? ValidateWithParts(spec, hasVars) :
     [
         .. Identity(spec),
         .. Artifact(spec),
@@ -54,25 +54,25 @@ public static partial class SpecRules
     public static bool IsComponentName(string text) =>
         text.Length <= SpecLimits.NameCharacters && Names.IsName(text) && char.IsAsciiLetterOrDigit(text[0]);
 
-    private static IEnumerable<SpecProblem> Identity(ComponentSpec spec)
+    private static IEnumerable<SpecError> Identity(ComponentSpec spec)
     {
         if (!IsComponentName(spec.Name))
         {
-            yield return new SpecProblem("component", $"'{Clip.To(spec.Name, 64)}' is not a valid component name; use at most {SpecLimits.NameCharacters} letters, digits and ._-, starting with a letter or digit");
+            yield return new SpecError("component", $"'{Clip.To(spec.Name, 64)}' is not a valid component name; use at most {SpecLimits.NameCharacters} letters, digits and ._-, starting with a letter or digit");
         }
 
-        if (OutOf(spec.Count, 0, ComponentSpec.MaxCount))
+        if (IsOutOfRange(spec.Count, 0, ComponentSpec.MaxCount))
         {
-            yield return new SpecProblem("count", $"count is {spec.Count}; a component has 0 to {ComponentSpec.MaxCount} instances");
+            yield return new SpecError("count", $"count is {spec.Count}; a component has 0 to {ComponentSpec.MaxCount} instances");
         }
 
-        foreach (var problem in Replicas(spec).Concat(EachNode(spec)).Concat(Schedule(spec)).Concat(Standby(spec)))
+        foreach (var error in Replicas(spec).Concat(EachNode(spec)).Concat(Schedule(spec)).Concat(Standby(spec)))
         {
-            yield return problem;
+            yield return error;
         }
     }
 
-    private static IEnumerable<SpecProblem> Artifact(ComponentSpec spec)
+    private static IEnumerable<SpecError> Artifact(ComponentSpec spec)
     {
         if (spec.Artifact is not { } artifact)
         {
@@ -81,68 +81,68 @@ public static partial class SpecRules
 
         if (artifact.Sha256.Length != 64 || artifact.Sha256.AsSpan().IndexOfAnyExcept("0123456789abcdef") >= 0)
         {
-            yield return new SpecProblem("artifact", "the artifact's sha256 must be 64 lower-case hexadecimal digits");
+            yield return new SpecError("artifact", "the artifact's sha256 must be 64 lower-case hexadecimal digits");
         }
 
         if (artifact.Size is < 0 or > SpecLimits.MaxArtifactBytes)
         {
-            yield return new SpecProblem("artifact", $"the artifact has {artifact.Size} bytes; at most {SpecLimits.MaxArtifactBytes >> 30} GiB are allowed");
+            yield return new SpecError("artifact", $"the artifact has {artifact.Size} bytes; at most {SpecLimits.MaxArtifactBytes >> 30} GiB are allowed");
         }
 
         if (!IsFileName(artifact.Name))
         {
-            yield return new SpecProblem("artifact", $"'{Clip.To(artifact.Name, 64)}' is not a valid file name; rename the file using letters, digits and ._-, not starting with a dot");
+            yield return new SpecError("artifact", $"'{Clip.To(artifact.Name, 64)}' is not a valid file name; rename the file using letters, digits and ._-, not starting with a dot");
         }
     }
 
-    private static IEnumerable<SpecProblem> Placement(ComponentSpec spec)
+    private static IEnumerable<SpecError> Placement(ComponentSpec spec)
     {
-        if (OutOf(spec.Resources.CpuMillis, 0, SpecLimits.MaxCpuMillis))
+        if (IsOutOfRange(spec.Resources.CpuMillis, 0, SpecLimits.MaxCpuMillis))
         {
-            yield return new SpecProblem("resources.cpu", $"cpu must be between 0 and {SpecLimits.MaxCpuMillis / 1_000} cores");
+            yield return new SpecError("resources.cpu", $"cpu must be between 0 and {SpecLimits.MaxCpuMillis / 1_000} cores");
         }
 
-        if (OutOf(spec.Resources.MemoryMb, 0, SpecLimits.MaxMemoryMb))
+        if (IsOutOfRange(spec.Resources.MemoryMb, 0, SpecLimits.MaxMemoryMb))
         {
-            yield return new SpecProblem("resources.memory", $"memory must be between 0 and {SpecLimits.MaxMemoryMb} MiB");
+            yield return new SpecError("resources.memory", $"memory must be between 0 and {SpecLimits.MaxMemoryMb} MiB");
         }
 
-        foreach (var problem in Limits(spec).Concat(Constraints(spec)).Concat(Spread(spec)))
+        foreach (var error in Limits(spec).Concat(Constraints(spec)).Concat(Spread(spec)))
         {
-            yield return problem;
+            yield return error;
         }
 
-        if (OutOf(spec.Priority, 0, 100))
+        if (IsOutOfRange(spec.Priority, 0, 100))
         {
-            yield return new SpecProblem("priority", $"priority is {spec.Priority}; it must be from 0 to 100, and higher priorities are placed first");
+            yield return new SpecError("priority", $"priority is {spec.Priority}; it must be from 0 to 100, and higher priorities are placed first");
         }
     }
 
-    private static IEnumerable<SpecProblem> Limits(ComponentSpec spec)
+    private static IEnumerable<SpecError> Limits(ComponentSpec spec)
     {
         var limits = spec.Limits;
         if (limits != ResourceLimits.None && spec.Driver == Driver.Process)
         {
-            yield return new SpecProblem("limits", $"limits are enforced by systemd or a container engine, but the driver is {spec.Driver.Word()}; add 'driver: systemd', or remove limits");
+            yield return new SpecError("limits", $"limits are enforced by systemd or a container engine, but the driver is {spec.Driver.Word()}; add 'driver: systemd', or remove limits");
         }
 
-        if (OutOf(limits.CpuMillis, 0, SpecLimits.MaxCpuMillis))
+        if (IsOutOfRange(limits.CpuMillis, 0, SpecLimits.MaxCpuMillis))
         {
-            yield return new SpecProblem("limits.cpu", $"cpu must be between 0 and {SpecLimits.MaxCpuMillis / 1_000} cores");
+            yield return new SpecError("limits.cpu", $"cpu must be between 0 and {SpecLimits.MaxCpuMillis / 1_000} cores");
         }
 
-        if (OutOf(limits.MemoryMb, 0, SpecLimits.MaxMemoryMb))
+        if (IsOutOfRange(limits.MemoryMb, 0, SpecLimits.MaxMemoryMb))
         {
-            yield return new SpecProblem("limits.memory", $"memory must be between 0 and {SpecLimits.MaxMemoryMb} MiB");
+            yield return new SpecError("limits.memory", $"memory must be between 0 and {SpecLimits.MaxMemoryMb} MiB");
         }
 
-        if (OutOf(limits.Tasks, 0, SpecLimits.MaxTasks))
+        if (IsOutOfRange(limits.Tasks, 0, SpecLimits.MaxTasks))
         {
-            yield return new SpecProblem("limits.tasks", $"tasks must be between 0 and {SpecLimits.MaxTasks}");
+            yield return new SpecError("limits.tasks", $"tasks must be between 0 and {SpecLimits.MaxTasks}");
         }
     }
 
-    private static IEnumerable<SpecProblem> Constraints(ComponentSpec spec)
+    private static IEnumerable<SpecError> Constraints(ComponentSpec spec)
     {
         if (spec.Constraints.Count > SpecLimits.Constraints)
         {
@@ -154,17 +154,17 @@ public static partial class SpecRules
             var constraint = spec.Constraints[i];
             if (!Names.IsName(constraint.Key))
             {
-                yield return new SpecProblem($"constraints[{i}].tag", $"'{Clip.To(constraint.Key, 64)}' is not a valid tag key; use letters, digits and ._-");
+                yield return new SpecError($"constraints[{i}].tag", $"'{Clip.To(constraint.Key, 64)}' is not a valid tag key; use letters, digits and ._-");
             }
 
             if (constraint.Values.Count > SpecLimits.ConstraintValues || constraint.Values.Any(value => value.Length > TagSet.MaxValue))
             {
-                yield return new SpecProblem($"constraints[{i}]", $"a constraint has at most {SpecLimits.ConstraintValues} values of at most {TagSet.MaxValue} characters");
+                yield return new SpecError($"constraints[{i}]", $"a constraint has at most {SpecLimits.ConstraintValues} values of at most {TagSet.MaxValue} characters");
             }
 
             if (AllowsTooFewNodes(spec, constraint))
             {
-                yield return new SpecProblem($"constraints[{i}]", $"{spec.Copies} instances with a fixed port cannot run on {constraint.Values.Count} {(constraint.Values.Count == 1 ? "node" : "nodes")}: a port can be used only once per node. Allow more nodes, lower the count, or set the port to auto");
+                yield return new SpecError($"constraints[{i}]", $"{spec.Copies} instances with a fixed port cannot run on {constraint.Values.Count} {(constraint.Values.Count == 1 ? "node" : "nodes")}: a port can be used only once per node. Allow more nodes, lower the count, or set the port to auto");
             }
         }
     }
@@ -173,11 +173,11 @@ public static partial class SpecRules
         constraint is { Key: "node", Not: false, Values.Count: > 0 } && constraint.Values.Distinct(StringComparer.Ordinal).Count() < spec.Copies
         && spec.Ports.Any(port => port.Fixed is not null);
 
-    private static IEnumerable<SpecProblem> Spread(ComponentSpec spec)
+    private static IEnumerable<SpecError> Spread(ComponentSpec spec)
     {
         if (spec.StaysIn.Length > 0 && !Names.IsName(spec.StaysIn))
         {
-            yield return new SpecProblem("stays_in", $"'{Clip.To(spec.StaysIn, 64)}' is not a valid location; use datacenter, group or the key of a tag");
+            yield return new SpecError("stays_in", $"'{Clip.To(spec.StaysIn, 64)}' is not a valid location; use datacenter, group or the key of a tag");
         }
 
         if (spec.Spread.Count > SpecLimits.SpreadDomains)
@@ -189,20 +189,20 @@ public static partial class SpecRules
         {
             if (spec.Spread[i] == "node")
             {
-                yield return new SpecProblem($"spread[{i}]", "instances are always spread over nodes last; remove 'node'");
+                yield return new SpecError($"spread[{i}]", "instances are always spread over nodes last; remove 'node'");
             }
             else if (!Names.IsName(spec.Spread[i]))
             {
-                yield return new SpecProblem($"spread[{i}]", $"'{Clip.To(spec.Spread[i], 64)}' is not a valid failure domain; use datacenter, group or the key of a tag");
+                yield return new SpecError($"spread[{i}]", $"'{Clip.To(spec.Spread[i], 64)}' is not a valid failure domain; use datacenter, group or the key of a tag");
             }
             else if (spec.Spread.Take(i).Contains(spec.Spread[i], StringComparer.Ordinal))
             {
-                yield return new SpecProblem($"spread[{i}]", $"'{spec.Spread[i]}' is listed twice; name each failure domain once");
+                yield return new SpecError($"spread[{i}]", $"'{spec.Spread[i]}' is listed twice; name each failure domain once");
             }
         }
     }
 
-    private static IEnumerable<SpecProblem> Policies(ComponentSpec spec)
+    private static IEnumerable<SpecError> Policies(ComponentSpec spec)
     {
         var (restart, stop, logs) = (spec.Restart, spec.Stop, spec.Logs);
         if (Time("restart.first_delay", restart.FirstDelayMs, 10, SpecLimits.HourMs) is { } first)
@@ -215,9 +215,9 @@ public static partial class SpecRules
             yield return last;
         }
 
-        if (OutOf(restart.LoopCrashes, 1, 1_000))
+        if (IsOutOfRange(restart.LoopCrashes, 1, 1_000))
         {
-            yield return new SpecProblem("restart.loop_crashes", "loop_crashes must be from 1 to 1000");
+            yield return new SpecError("restart.loop_crashes", "loop_crashes must be from 1 to 1000");
         }
 
         if (Time("restart.loop_window", restart.LoopWindowMs, SpecLimits.SecondMs, SpecLimits.DayMs) is { } window)
@@ -225,14 +225,14 @@ public static partial class SpecRules
             yield return window;
         }
 
-        foreach (var problem in Retries(spec))
+        foreach (var error in Retries(spec))
         {
-            yield return problem;
+            yield return error;
         }
 
         if (!IsStopSignal(stop.Signal))
         {
-            yield return new SpecProblem("stop.signal", $"'{Clip.To(stop.Signal, 64)}' is not a valid stop signal; use one such as {string.Join(", ", Signals)}, or SIGRTMIN+3");
+            yield return new SpecError("stop.signal", $"'{Clip.To(stop.Signal, 64)}' is not a valid stop signal; use one such as {string.Join(", ", Signals)}, or SIGRTMIN+3");
         }
 
         if (Time("stop.grace", stop.GraceMs, 0, SpecLimits.DayMs) is { } grace)
@@ -242,31 +242,31 @@ public static partial class SpecRules
 
         if (spec.User is { } user && !IsUserName(user))
         {
-            yield return new SpecProblem("user", $"'{Clip.To(user, 64)}' is not a valid user name");
+            yield return new SpecError("user", $"'{Clip.To(user, 64)}' is not a valid user name");
         }
 
         if (spec is { Capabilities.Count: > 0, Image: not null })
         {
-            yield return new SpecProblem("capabilities", "a container gets its capabilities from the engine; write 'container: { cap_add: [...] }'");
+            yield return new SpecError("capabilities", "a container gets its capabilities from the engine; write 'container: { cap_add: [...] }'");
         }
 
-        if (spec.Capabilities.FirstOrDefault(name => !Capabilities.All.Contains(name)) is { } odd)
+        if (spec.Capabilities.FirstOrDefault(name => !Capabilities.All.Contains(name)) is { } unknown)
         {
-            yield return new SpecProblem("capabilities", $"'{Clip.To(odd, 64)}' is not a known capability, such as NET_BIND_SERVICE.{Nearest.Hint(Clip.To(odd, 64), Capabilities.All)}");
+            yield return new SpecError("capabilities", $"'{Clip.To(unknown, 64)}' is not a known capability, such as NET_BIND_SERVICE.{SpellingSuggestion.Hint(Clip.To(unknown, 64), Capabilities.All)}");
         }
 
         if (logs.FileBytes is < SpecLimits.MinLogFileBytes or > SpecLimits.MaxLogFileBytes)
         {
-            yield return new SpecProblem("logs.file_size", $"file_size must be from {SpecLimits.MinLogFileBytes >> 10} KiB to {SpecLimits.MaxLogFileBytes >> 30} GiB");
+            yield return new SpecError("logs.file_size", $"file_size must be from {SpecLimits.MinLogFileBytes >> 10} KiB to {SpecLimits.MaxLogFileBytes >> 30} GiB");
         }
 
-        if (OutOf(logs.Files, 1, 100))
+        if (IsOutOfRange(logs.Files, 1, 100))
         {
-            yield return new SpecProblem("logs.files", "files must be from 1 to 100");
+            yield return new SpecError("logs.files", "files must be from 1 to 100");
         }
     }
 
-    private static IEnumerable<SpecProblem> Routes(ComponentSpec spec)
+    private static IEnumerable<SpecError> Routes(ComponentSpec spec)
     {
         if (spec.Routes.Count > SpecLimits.Routes)
         {
@@ -280,42 +280,42 @@ public static partial class SpecRules
             var path = $"routes.{host}{route.Path}";
             if (!IsHostName(HostPattern.Example(host)))
             {
-                yield return new SpecProblem(path, $"'{Clip.To(host, 64)}' is not a valid host name; use labels of at most 63 lower-case letters, digits and -, joined by dots");
+                yield return new SpecError(path, $"'{Clip.To(host, 64)}' is not a valid host name; use labels of at most 63 lower-case letters, digits and -, joined by dots");
             }
             else if (route.Path.Length > 0 && !IsRoutePath(route.Path))
             {
-                yield return new SpecProblem(path, $"'{Clip.To(route.Path, 64)}' is not a valid route path; it must start with / and have letters, digits and ._~- between single slashes");
+                yield return new SpecError(path, $"'{Clip.To(route.Path, 64)}' is not a valid route path; it must start with / and have letters, digits and ._~- between single slashes");
             }
             else if (!hosts.Add(host + route.Path))
             {
-                yield return new SpecProblem(path, $"host {host} is listed twice; route each host to one port");
+                yield return new SpecError(path, $"host {host} is listed twice; route each host to one port");
             }
 
-            if (NoSuchPort(spec, port) is { } problem)
+            if (NoSuchPort(spec, port) is { } error)
             {
-                yield return new SpecProblem(path, problem);
+                yield return new SpecError(path, error);
             }
 
             if (toFollowers && !spec.IsReplicated)
             {
-                yield return new SpecProblem(path, "the route leads to followers, but there are none; add replicas, or remove role");
+                yield return new SpecError(path, "the route leads to followers, but there are none; add replicas, or remove role");
             }
         }
     }
 
-    private static IEnumerable<SpecProblem> Size(ComponentSpec spec)
+    private static IEnumerable<SpecError> Size(ComponentSpec spec)
     {
         var bytes = Encoding.UTF8.GetByteCount(SpecJson.Write(spec));
-        var most = spec.Parts.Count > 0 ? SpecLimits.BytesWithParts : SpecLimits.Bytes;
-        if (bytes > most)
+        var max = spec.Parts.Count > 0 ? SpecLimits.BytesWithParts : SpecLimits.Bytes;
+        if (bytes > max)
         {
-            yield return new SpecProblem("", $"the component has {bytes} bytes as JSON; at most {most} are allowed. Move large content into the artifact");
+            yield return new SpecError("", $"the component has {bytes} bytes as JSON; at most {max} are allowed. Move large content into the artifact");
         }
     }
 
-    private static IEnumerable<SpecProblem> Traffic(ComponentSpec spec) => spec.Traffic.Length == 0 || IsFileName(spec.Traffic)
+    private static IEnumerable<SpecError> Traffic(ComponentSpec spec) => spec.Traffic.Length == 0 || IsFileName(spec.Traffic)
         ? []
-        : [new SpecProblem("traffic", $"'{Clip.To(spec.Traffic, 64)}' is not a valid file name; name a file directly in the instance's data folder, such as access.json")];
+        : [new SpecError("traffic", $"'{Clip.To(spec.Traffic, 64)}' is not a valid file name; name a file directly in the instance's data folder, such as access.json")];
 
     private static bool IsFileName(string name) => name.Length <= SpecLimits.FileNameCharacters && Names.IsName(name) && name[0] is not ('.' or '-');
 
@@ -340,15 +340,15 @@ public static partial class SpecRules
         return $"the component has no port '{Clip.To(port, 64)}' ({known}); add it under ports or name another";
     }
 
-    private static bool OutOf(long value, long least, long most) => value < least || value > most;
+    private static bool IsOutOfRange(long value, long min, long max) => value < min || value > max;
 
-    private static SpecProblem TooMany(string path, int count, int most) => new(path, $"there are {count} entries; at most {most} are allowed");
+    private static SpecError TooMany(string path, int count, int max) => new(path, $"there are {count} entries; at most {max} are allowed");
 
-    private static SpecProblem? Time(string path, int ms, int leastMs, int mostMs) => OutOf(ms, leastMs, mostMs)
-        ? new SpecProblem(path, $"{path[(path.LastIndexOf('.') + 1)..]} must be from {Span(leastMs)} to {Span(mostMs)}")
+    private static SpecError? Time(string path, int ms, int minMs, int maxMs) => IsOutOfRange(ms, minMs, maxMs)
+        ? new SpecError(path, $"{path[(path.LastIndexOf('.') + 1)..]} must be from {FormatDuration(minMs)} to {FormatDuration(maxMs)}")
         : null;
 
-    private static string Span(int ms) => ms switch
+    private static string FormatDuration(int ms) => ms switch
     {
         >= SpecLimits.HourMs when ms % SpecLimits.HourMs == 0 => $"{ms / SpecLimits.HourMs}h",
         >= SpecLimits.SecondMs when ms % SpecLimits.SecondMs == 0 => $"{ms / SpecLimits.SecondMs}s",

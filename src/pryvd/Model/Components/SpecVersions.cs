@@ -10,22 +10,22 @@ public static class SpecVersions
     /// <param name="specJson">The spec as JSON. An unreadable spec needs no particular version, and is rejected when it is
     /// applied.</param>
     /// <param name="newest">The newest version that this build supports.</param>
-    public static uint Of(string specJson, uint newest)
+    public static uint RequiredVersion(string specJson, uint newest)
     {
         try
         {
             using var spec = JsonDocument.Parse(specJson);
-            var needs = SpecFields.Table.Needs(spec.RootElement, newest);
-            needs = HasSeveralOfPart(spec.RootElement) ? Math.Max(needs, 4) : needs;
-            return specJson.Contains("${" + ClusterVariables.Prefix, StringComparison.Ordinal) ? Math.Max(needs, 2) : needs;
+            var required = SpecFields.Table.RequiredVersion(spec.RootElement, newest);
+            required = HasMultiProcessPart(spec.RootElement) ? Math.Max(required, 4) : required;
+            return specJson.Contains("${" + ClusterVariables.Prefix, StringComparison.Ordinal) ? Math.Max(required, 2) : required;
         }
-        catch (Exception unreadable) when (unreadable is JsonException or InvalidOperationException)
+        catch (Exception failure) when (failure is JsonException or InvalidOperationException)
         {
             return 1;
         }
     }
 
     /// <summary>Older nodes accept a part's count but start only one process.</summary>
-    private static bool HasSeveralOfPart(JsonElement spec) =>
+    private static bool HasMultiProcessPart(JsonElement spec) =>
         spec.TryGetProperty("parts", out var parts) && parts.EnumerateArray().Any(part => part.TryGetProperty("count", out var count) && count.GetInt32() != 1);
 }

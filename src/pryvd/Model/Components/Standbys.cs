@@ -3,21 +3,21 @@ namespace Pryvd.Model.Components;
 /// <summary>Decides which instances have a standby: a complete point-in-time copy of the home on another node (S8).</summary>
 public static class Standbys
 {
-    public const int LeastMs = 1_000;
-    public const int MostMs = SpecLimits.DayMs;
+    public const int MinIntervalMs = 1_000;
+    public const int MaxIntervalMs = SpecLimits.DayMs;
 
     /// <summary>Used when a component needs a standby and no interval is configured.</summary>
-    private const int UsualMs = 60_000;
+    private const int DefaultIntervalMs = 60_000;
 
     /// <summary>
     /// Returns true if there is data to copy. Replicas are already copies, and per-node instances stay on their node.
     /// </summary>
-    public static bool AreOf(ComponentSpec spec) => spec is { KeepsData: true, IsReplicated: false, OnEachNode: false };
+    public static bool AreSupported(ComponentSpec spec) => spec is { KeepsData: true, IsReplicated: false, OnEachNode: false };
 
     /// <summary>Returns the interval at which the standbys are updated, or 0 for no standbys.</summary>
-    public static int EachMs(Settings settings, ComponentSpec spec)
+    public static int IntervalMs(Settings settings, ComponentSpec spec)
     {
-        if (!AreOf(spec))
+        if (!AreSupported(spec))
         {
             return 0;
         }
@@ -32,14 +32,14 @@ public static class Standbys
             return settings.StandbyMs;
         }
 
-        return spec.Home == HomePolicy.Standby || spec.Updating.BringsDataBack ? UsualMs : 0;
+        return spec.Home == HomePolicy.Standby || spec.EffectiveUpdatePolicy.RollsBackData ? DefaultIntervalMs : 0;
     }
 
     /// <summary>
     /// Returns true if the instance must not get the new version until a copy of its data is retained for a rollback.
     /// </summary>
     /// <param name="component">The component with the new version.</param>
-    /// <param name="held">The instance's current assignment.</param>
-    public static bool AreKept(Component component, Assignment held) =>
-        component is { Update.IsTrial: true, Spec.Updating.BringsDataBack: true } && held is { HomeMade: true, Spec.Updating.BringsDataBack: true } && held.RunVersion != component.RunVersion;
+    /// <param name="assignment">The instance's current assignment.</param>
+    public static bool NeedsPreUpdateCopy(Component component, Assignment assignment) =>
+        component is { Update.IsTrial: true, Spec.EffectiveUpdatePolicy.RollsBackData: true } && assignment is { HomeMade: true, Spec.EffectiveUpdatePolicy.RollsBackData: true } && assignment.RunVersion != component.RunVersion;
 }

@@ -11,7 +11,7 @@ public static class SystemdSettings
     public const string Stop = "ExecStop";
 
     /// <summary>Settings that may be repeated, with each value adding to the previous ones.</summary>
-    private static readonly HashSet<string> Lists = Words("""
+    private static readonly HashSet<string> Lists = SplitNames("""
         ExecCondition ExecStartPre ExecStartPost ExecReload ExecStop ExecStopPost
         SupplementaryGroups PassEnvironment UnsetEnvironment CapabilityBoundingSet SecureBits
         RuntimeDirectory StateDirectory CacheDirectory LogsDirectory ConfigurationDirectory
@@ -22,7 +22,7 @@ public static class SystemdSettings
         LoadCredential LoadCredentialEncrypted SetCredential SetCredentialEncrypted ImportCredential
         """);
 
-    private static readonly HashSet<string> Single = Words("""
+    private static readonly HashSet<string> Single = SplitNames("""
         Type PIDFile GuessMainPID BusName NotifyAccess FileDescriptorStoreMax FileDescriptorStorePreserve
         TimeoutStartSec TimeoutAbortSec TimeoutStartFailureMode RuntimeMaxSec RuntimeRandomizedExtraSec WatchdogSec WatchdogSignal RootDirectoryStartOnly PermissionsStartOnly
         KillMode SendSIGHUP SendSIGKILL FinalKillSignal OOMPolicy
@@ -51,7 +51,7 @@ public static class SystemdSettings
     public static string SectionOf(string name) => name == "RequiresMountsFor" ? "Unit" : "Service";
 
     /// <summary>Returns the allowed values of a setting, or null if validation is left to systemd.</summary>
-    public static IReadOnlyList<string>? WordsOf(string name) => name switch
+    public static IReadOnlyList<string>? AllowedValues(string name) => name switch
     {
         Type => ["simple", "exec", "forking", "notify", "notify-reload", "dbus", "idle"],
         KillMode => ["control-group", "mixed", "process", "none"],
@@ -71,5 +71,5 @@ public static class SystemdSettings
         _ => null,
     };
 
-    private static HashSet<string> Words(string text) => [.. text.Split([' ', '\n', '\r'], StringSplitOptions.RemoveEmptyEntries)];
+    private static HashSet<string> SplitNames(string text) => [.. text.Split([' ', '\n', '\r'], StringSplitOptions.RemoveEmptyEntries)];
 }

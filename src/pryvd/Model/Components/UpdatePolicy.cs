@@ -14,18 +14,18 @@ public sealed record UpdatePolicy(int Parallel, int Canary, int HealthyForMs, in
     public static readonly UpdatePolicy Default = new(1, 0, 5_000, 300_000, Rollback: true, Verify: null);
 
     /// <summary>Whether a rollback also restores the pre-update data of instances that had the new version.</summary>
-    public bool BringsDataBack { get; init; }
+    public bool RollsBackData { get; init; }
 
-    public ComesBack ComesBack
+    public RollbackScope RollbackScope
     {
         get
         {
-            if (BringsDataBack)
+            if (RollsBackData)
             {
-                return ComesBack.Data;
+                return RollbackScope.Data;
             }
 
-            return Rollback ? ComesBack.Version : ComesBack.Nothing;
+            return Rollback ? RollbackScope.Version : RollbackScope.Nothing;
         }
     }
 
@@ -34,7 +34,7 @@ public sealed record UpdatePolicy(int Parallel, int Canary, int HealthyForMs, in
 }
 
 /// <summary>What is rolled back automatically when a new version fails.</summary>
-public enum ComesBack
+public enum RollbackScope
 {
     Nothing,
     Version,

@@ -36,33 +36,33 @@ public sealed record UpdateState(UpdateStage Stage, bool IsPaused, long Failed, 
     /// Returns true if an instance in this state halts the update or fails the version on trial. A single crash does not fail a
     /// trial: the node restarts the instance until the deadline or a crash loop.
     /// </summary>
-    public bool IsEndedBy(InstanceState state) =>
+    public bool IsFailedBy(InstanceState state) =>
         state is InstanceState.CrashLoop or InstanceState.GaveUp or InstanceState.Failed or InstanceState.Unhealthy or InstanceState.DataLost || (state == InstanceState.Backoff && !IsTrial);
 
     /// <summary>Returns the initial state of the update to a new version.</summary>
-    /// <param name="former">The component before the change, or null if it is new and needs no update.</param>
+    /// <param name="previous">The component before the change, or null if it is new and needs no update.</param>
     /// <param name="item">The component with its new spec and run version.</param>
-    /// <param name="isReturn">True if a rollback restores the spec of a previous version.</param>
+    /// <param name="isRollback">True if a rollback restores the spec of a previous version.</param>
     /// <param name="byDefault">Whether a version is tried out even if its file has no update policy.</param>
-    public static UpdateState Begin(Component? former, Component item, bool isReturn, bool byDefault = true)
+    public static UpdateState Start(Component? previous, Component item, bool isRollback, bool byDefault = true)
     {
-        var isPaused = former?.Update.IsPaused ?? false;
-        if (former is null || (item.Spec.Update is null && !(byDefault && RunsOn(item.Spec))))
+        var isPaused = previous?.Update.IsPaused ?? false;
+        if (previous is null || (item.Spec.Update is null && !(byDefault && RunsContinuously(item.Spec))))
         {
             return None with { IsPaused = isPaused };
         }
 
-        if (item.RunVersion == former.RunVersion && item.Spec.Checks.SequenceEqual(former.Spec.Checks))
+        if (item.RunVersion == previous.RunVersion && item.Spec.Checks.SequenceEqual(previous.Spec.Checks))
         {
-            return former.Update;
+            return previous.Update;
         }
 
-        if (isReturn)
+        if (isRollback)
         {
             return None with { Stage = UpdateStage.Returning, IsPaused = isPaused };
         }
 
-        var stage = item.Spec.Updating.Canaries > 0 ? UpdateStage.Canary : UpdateStage.Rolling;
+        var stage = item.Spec.EffectiveUpdatePolicy.Canaries > 0 ? UpdateStage.Canary : UpdateStage.Rolling;
         return None with { Stage = stage, IsPaused = isPaused };
     }
 
@@ -70,5 +70,5 @@ public sealed record UpdateState(UpdateStage Stage, bool IsPaused, long Failed, 
     /// A scheduled or run-once component has already done its work with the previous version. A rollback must not make that
     /// version do the work again.
     /// </summary>
-    private static bool RunsOn(ComponentSpec spec) => spec.Schedule is null && !RunOnce.IsOf(spec);
+    private static bool RunsContinuously(ComponentSpec spec) => spec.Schedule is null && !RunOnce.AppliesTo(spec);
 }

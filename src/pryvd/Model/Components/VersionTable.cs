@@ -13,7 +13,7 @@ public sealed record VersionTable
     public IEnumerable<ComponentVersion> All => ByComponent.Values.SelectMany(versions => versions.Values);
 
     /// <summary>Returns the versions of a component, oldest first.</summary>
-    public IReadOnlyList<ComponentVersion> Of(string component) => [.. VersionsOf(component).Values];
+    public IReadOnlyList<ComponentVersion> ForComponent(string component) => [.. VersionsOf(component).Values];
 
     public ComponentVersion? Find(string component, long version) => VersionsOf(component).GetValueOrDefault(version);
 
@@ -21,22 +21,22 @@ public sealed record VersionTable
     /// Returns the target of a rollback that names no version: the newest earlier version that ran and has a different spec. If
     /// none is known to have run, the newest one that did not fail.
     /// </summary>
-    public ComponentVersion? Before(Component present) => LastThatRan(present) ?? VersionsOf(present.Name).Values
-        .LastOrDefault(item => item.Version < present.Version && item.Fate != VersionFate.Failed && item.SpecJson != present.SpecJson);
+    public ComponentVersion? DefaultRollbackTarget(Component current) => LastThatRan(current) ?? VersionsOf(current.Name).Values
+        .LastOrDefault(item => item.Version < current.Version && item.Fate != VersionOutcome.Failed && item.SpecJson != current.SpecJson);
 
     /// <summary>
     /// Returns the target of an automatic rollback: the newest earlier version that ran and has a different spec.
     /// </summary>
-    public ComponentVersion? LastThatRan(Component present) => VersionsOf(present.Name).Values
-        .LastOrDefault(item => item.Version < present.Version && item.Fate == VersionFate.Ran && item.SpecJson != present.SpecJson);
+    public ComponentVersion? LastThatRan(Component current) => VersionsOf(current.Name).Values
+        .LastOrDefault(item => item.Version < current.Version && item.Fate == VersionOutcome.Ran && item.SpecJson != current.SpecJson);
 
     public VersionTable Put(ComponentVersion item) =>
         this with { ByComponent = ByComponent.SetItem(item.Component, VersionsOf(item.Component).SetItem(item.Version, item)) };
 
     public VersionTable Remove(ComponentVersion item)
     {
-        var left = VersionsOf(item.Component).Remove(item.Version);
-        return this with { ByComponent = left.IsEmpty ? ByComponent.Remove(item.Component) : ByComponent.SetItem(item.Component, left) };
+        var remaining = VersionsOf(item.Component).Remove(item.Version);
+        return this with { ByComponent = remaining.IsEmpty ? ByComponent.Remove(item.Component) : ByComponent.SetItem(item.Component, remaining) };
     }
 
     private ImmutableSortedDictionary<long, ComponentVersion> VersionsOf(string component) =>

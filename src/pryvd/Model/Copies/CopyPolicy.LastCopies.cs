@@ -52,7 +52,7 @@ public static partial class CopyPolicy
     public static IReadOnlyList<LastCopy> LastCopiesOn(ClusterState state, NodeId node)
     {
         var assigned = state.Running.Assignments.All.Select(held => LastCopyOn(state, node, held));
-        var removed = state.Running.LeftHomes.Values.Select(left => LastCopyOn(state, node, left));
+        var removed = state.Running.OrphanedHomes.Values.Select(left => LastCopyOn(state, node, left));
         return [.. assigned.Concat(removed).OfType<LastCopy>()];
     }
 
@@ -102,7 +102,7 @@ public static partial class CopyPolicy
         return hasOtherReplica ? null : new LastCopy(held.Instance, LastCopyKind.Replica);
     }
 
-    private static LastCopy? LastCopyOn(ClusterState state, NodeId node, LeftHome left)
+    private static LastCopy? LastCopyOn(ClusterState state, NodeId node, OrphanedHome left)
     {
         var isHomeUsable = IsAnswering(state, left.Node) && left.From == 0;
         if (left.Node != node && (left.Standby != node || isHomeUsable))

@@ -32,7 +32,7 @@ public static partial class CopyPolicy
 
     public static StandbyVerdict MayStartFromStandby(ClusterState state, Assignment held, StandbyCopy? copy, long nowMs)
     {
-        if (copy is not { IsWhole: true } || copy.Term != held.History.StandbyTerm)
+        if (copy is not { IsComplete: true } || copy.Term != held.History.StandbyTerm)
         {
             return StandbyVerdict.Incomplete;
         }
@@ -42,13 +42,13 @@ public static partial class CopyPolicy
             return StandbyVerdict.Replaced;
         }
 
-        var maxAgeMs = Math.Max(DefaultMaxStandbyAgeMs, MaxMissedRounds * Standbys.EachMs(state.Settings, held.Spec));
-        if (nowMs - copy.MomentMs > maxAgeMs)
+        var maxAgeMs = Math.Max(DefaultMaxStandbyAgeMs, MaxMissedRounds * Standbys.IntervalMs(state.Settings, held.Spec));
+        if (nowMs - copy.SnapshotTimeMs > maxAgeMs)
         {
             return StandbyVerdict.TooOld;
         }
 
-        var mayHomeBeNewer = held.HomeFrom > 0 && state.Nodes.Find(held.Node)?.OldDisk?.IsBefore(copy.MomentMs) != true;
+        var mayHomeBeNewer = held.HomeFrom > 0 && state.Nodes.Find(held.Node)?.OldDisk?.IsBefore(copy.SnapshotTimeMs) != true;
         return mayHomeBeNewer ? StandbyVerdict.OlderThanHome : StandbyVerdict.Allowed;
     }
 
@@ -57,7 +57,7 @@ public static partial class CopyPolicy
 
     /// <summary>Whether the copy is complete, of the current lineage, and made in the current term of its node.</summary>
     public static bool IsCurrent(Assignment held, StandbyCopy? copy) =>
-        copy is { IsWhole: true } && copy.Lineage == held.History.Lineage && copy.Term == held.History.StandbyTerm;
+        copy is { IsComplete: true } && copy.Lineage == held.History.Lineage && copy.Term == held.History.StandbyTerm;
 
     /// <summary>
     /// Whether a home may be copied over the standby on a node. The home must also pass <see cref="MayStartFromHome"/>.
@@ -76,7 +76,7 @@ public static partial class CopyPolicy
 
         return held.Standby is not null
             || held.Spec.IsReplicated
-            || Standbys.EachMs(state.Settings, held.Spec) > 0
+            || Standbys.IntervalMs(state.Settings, held.Spec) > 0
             || LastBackupMs(state, held.Instance) > 0;
     }
 
@@ -93,7 +93,7 @@ public static partial class CopyPolicy
 
         if (state.Running.Assignments.Find(instance) is not { } held)
         {
-            return state.Running.LeftHomes.GetValueOrDefault(instance) is { From: 0 } left && left.Node == node;
+            return state.Running.OrphanedHomes.GetValueOrDefault(instance) is { From: 0 } left && left.Node == node;
         }
 
         // A round from before the home arrived here was recorded on the disk of another node.
@@ -114,7 +114,7 @@ public static partial class CopyPolicy
     }
 
     /// <summary>The same for the home of a removed instance. Its other copies can be as new as the removal.</summary>
-    public static bool IsOutdated(ClusterState state, LeftHome left, OldDisk disk)
+    public static bool IsOutdated(ClusterState state, OrphanedHome left, OldDisk disk)
     {
         var hasOtherCopy = IsMember(state, left.Standby) || (left.WasPrimary && HasLeftReplica(state, left));
         var isOtherCopyNewer = hasOtherCopy && left.History.UsedMs > 0 && disk.MayLack(left.History.UsedMs);
@@ -122,7 +122,7 @@ public static partial class CopyPolicy
     }
 
     /// <summary>Whether a removed instance must not start empty when it is placed again, because a copy of its data exists.</summary>
-    public static bool HasSurvivingCopy(ClusterState state, LeftHome left) =>
+    public static bool HasSurvivingCopy(ClusterState state, OrphanedHome left) =>
         left.From > 0 || IsMember(state, left.Standby) || LastBackupMs(state, left.Instance) > 0;
 
     /// <summary>Whether the home cannot be read now, so that its other copies may be all that is left.</summary>
@@ -134,7 +134,7 @@ public static partial class CopyPolicy
         || IsMember(state, history.FormerStandby)
         || (history.ReplacedMs > 0 && disk.MayLack(history.ReplacedMs));
 
-    private static bool HasLeftReplica(ClusterState state, LeftHome left) => state.Running.LeftHomes.Values
+    private static bool HasLeftReplica(ClusterState state, OrphanedHome left) => state.Running.OrphanedHomes.Values
         .Any(other => other.Instance != left.Instance && other.Instance.First == left.Instance.First && IsMember(state, other.Node));
 
     private static bool HasLostHome(ClusterState state, Assignment held) =>
@@ -142,8 +142,8 @@ public static partial class CopyPolicy
 
     private static long LastBackupMs(ClusterState state, InstanceId instance) => state.Backups.GetValueOrDefault($"{instance.First}");
 
-    private static bool IsMember(ClusterState state, NodeId? node) => node is { } id && state.Nodes.Find(id) is { IsGone: false };
+    private static bool IsMember(ClusterState state, NodeId? node) => node is { } id && state.Nodes.Find(id) is { IsRemoved: false };
 
     private static bool IsAnswering(ClusterState state, NodeId? node) =>
-        node is { } id && state.Nodes.Find(id) is { IsGone: false, IsSilent: false };
+        node is { } id && state.Nodes.Find(id) is { IsRemoved: false, IsUnresponsive: false };
 }

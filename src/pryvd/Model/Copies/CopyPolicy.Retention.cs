@@ -8,7 +8,7 @@ namespace Pryvd.Model.Copies;
 public static partial class CopyPolicy
 {
     /// <summary>How long a retired copy is kept unless a job or a setting says otherwise.</summary>
-    public const long DefaultRetentionMs = LostHome.KeptMs;
+    public const long DefaultRetentionMs = LostHome.DefaultRetentionMs;
 
     /// <summary>Stands between the instance and the job in the name of a retired home.</summary>
     public const string RetiredSuffix = ".moved-";
@@ -98,7 +98,7 @@ public static partial class CopyPolicy
 
         if (state.Running.Assignments.Find(instance) is null)
         {
-            var endsMs = state.Running.Deleted.GetValueOrDefault(instance.Component)?.EndsMs;
+            var endsMs = state.Running.Deleted.GetValueOrDefault(instance.Component)?.ExpiresMs;
             return copy with { Reason = CopyReason.Unassigned, ExpiresMs = endsMs > 0 ? endsMs : null };
         }
 
@@ -239,7 +239,7 @@ public static partial class CopyPolicy
         }
 
         return !state.Running.Components.ContainsKey(copy.Component)
-            && state.Running.Deleted.GetValueOrDefault(copy.Component)?.LeftData == LeftData.Purged;
+            && state.Running.Deleted.GetValueOrDefault(copy.Component)?.DataRetention == DataRetention.Purged;
     }
 
     private static RetentionDecision? DecideHome(DataCopy home, RetentionContext context)
@@ -290,7 +290,7 @@ public static partial class CopyPolicy
         }
 
         // The data that the job took along is lost, so an operator needs time to find this copy.
-        var isHomeRemoved = state.Nodes.Find(HomeLocation(state, instance).Node) is { IsGone: true };
+        var isHomeRemoved = state.Nodes.Find(HomeLocation(state, instance).Node) is { IsRemoved: true };
         if (copy.Job > 0 && copy.Reason != CopyReason.LeftBehind && (isHomeRemoved || WasRehomedAfter(state, instance, copy.Job)))
         {
             var leftBehind = copy with { Reason = CopyReason.LeftBehind, ExpiresMs = LeftBehindExpiry(context) };
@@ -355,7 +355,7 @@ public static partial class CopyPolicy
         var instance = copy.Instance!.Value;
         var holder = HomeLocation(state, instance).Node;
         return copy.AwaitsHealth
-            || state.Nodes.Find(holder) is { IsSilent: true } or { IsGone: true }
+            || state.Nodes.Find(holder) is { IsUnresponsive: true } or { IsRemoved: true }
             || (holder == copy.Node && context.LocalHome is null)
             || (AssignmentOfCopy(state, copy) is { } assignment && IsFailing(state, assignment))
             || OpenJobsOn(state, instance).Any(job => job.Kind == RestoreKind);
@@ -393,14 +393,14 @@ public static partial class CopyPolicy
         || (RollbackDataOf(state, copy.Instance.Value) is { ReturnTo: > 0 } data && data.Copy?.Node == copy.Node);
 
     private static RollbackData? RollbackDataOf(ClusterState state, InstanceId instance) =>
-        state.Running.Assignments.Find(instance)?.Rollback ?? state.Running.LeftHomes.GetValueOrDefault(instance)?.Rollback;
+        state.Running.Assignments.Find(instance)?.Rollback ?? state.Running.OrphanedHomes.GetValueOrDefault(instance)?.Rollback;
 
     private static bool IsUpdating(ClusterState state, InstanceId instance) =>
         state.Running.Components.GetValueOrDefault(instance.Component) is { Update.Stage: not UpdateStage.None };
 
     /// <summary>The move that took this home's data to another node. Null if the instance continued without the data.</summary>
     private static Job? MoveThatCopied(ClusterState state, DataCopy home, long lastJob) => JobsOn(state, home.Instance!.Value)
-        .Where(job => job.Kind == MoveKind && job.Id > home.HomeJob && state.Nodes.FindLiving(job[Job.From])?.Id == home.Node)
+        .Where(job => job.Kind == MoveKind && job.Id > home.HomeJob && state.Nodes.FindActive(job[Job.From])?.Id == home.Node)
         .Where(job => job.Id == lastJob || job.State == JobState.Done)
         .FirstOrDefault(job => !WasRehomedAfter(state, home.Instance.Value, job.Id));
 
@@ -424,14 +424,14 @@ public static partial class CopyPolicy
             return (assignment.Node, assignment.HomeJob);
         }
 
-        return state.Running.LeftHomes.GetValueOrDefault(instance) is { } left ? (left.Node, left.Job) : (new NodeId(""), 0);
+        return state.Running.OrphanedHomes.GetValueOrDefault(instance) is { } left ? (left.Node, left.Job) : (new NodeId(""), 0);
     }
 
     private static Assignment? AssignmentOfCopy(ClusterState state, DataCopy copy) =>
         copy.Instance is { } instance ? state.Running.Assignments.Find(instance) : null;
 
     private static long? LeftBehindExpiry(RetentionContext context) =>
-        context.State.Settings.LeftDataHours is > 0 and var hours ? context.NowMs + (hours * MsPerHour) : null;
+        context.State.Settings.OrphanedDataHours is > 0 and var hours ? context.NowMs + (hours * MsPerHour) : null;
 
     private static RetentionDecision Deletion(DataCopy copy) => new(copy, RetentionAction.Delete, copy);
 

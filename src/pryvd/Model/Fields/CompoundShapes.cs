@@ -4,44 +4,44 @@ namespace Pryvd.Model.Fields;
 
 /// <summary>A list whose items all have the same schema.</summary>
 /// <param name="Meaning">Describes the whole list in error messages.</param>
-internal sealed record ListShape(Shape Item, string Meaning) : Shape
+internal sealed record ListSchema(ValueSchema Item, string Meaning) : ValueSchema
 {
     public override string Expected => Meaning;
 
-    public override bool Fits(YamlNode node) => node is YamlList;
+    public override bool Matches(YamlNode node) => node is YamlList;
 
-    public override IEnumerable<ShapeFault> Check(YamlNode node) => ((YamlList)node).Items.SelectMany(item => Item.Judge("an entry", item));
+    public override IEnumerable<SchemaError> Check(YamlNode node) => ((YamlList)node).Items.SelectMany(item => Item.Validate("an entry", item));
 
-    public override JsonObject Schema() => new() { ["type"] = "array", ["items"] = Item.Schema() };
+    public override JsonObject ToJsonSchema() => new() { ["type"] = "array", ["items"] = Item.ToJsonSchema() };
 }
 
 /// <summary>A map whose keys the user chooses and whose values all have the same schema.</summary>
-internal sealed record MapShape(Shape Value, string Meaning) : Shape
+internal sealed record MapSchema(ValueSchema Value, string Meaning) : ValueSchema
 {
     public override string Expected => Meaning;
 
-    public override bool Fits(YamlNode node) => node is YamlMap;
+    public override bool Matches(YamlNode node) => node is YamlMap;
 
-    public override IEnumerable<ShapeFault> Check(YamlNode node) => ((YamlMap)node).Entries.SelectMany(entry => Value.Judge($"'{entry.Key.Value}'", entry.Value));
+    public override IEnumerable<SchemaError> Check(YamlNode node) => ((YamlMap)node).Entries.SelectMany(entry => Value.Validate($"'{entry.Key.Value}'", entry.Value));
 
-    public override JsonObject Schema() => new() { ["type"] = "object", ["additionalProperties"] = Value.Schema() };
+    public override JsonObject ToJsonSchema() => new() { ["type"] = "object", ["additionalProperties"] = Value.ToJsonSchema() };
 }
 
 /// <summary>One key of an object.</summary>
-internal sealed record Key(string Name, Shape Shape, string Description, bool IsRequired = false);
+internal sealed record SchemaKey(string Name, ValueSchema Schema, string Description, bool IsRequired = false);
 
 /// <summary>An object with a fixed set of keys, each with its own schema.</summary>
 /// <param name="OneOf">Exactly one of these keys must be present. Empty if none is required.</param>
 /// <param name="AtMostOneOf">At most one of these keys may be present.</param>
-internal sealed record ObjectShape(IReadOnlyList<Key> Keys, IReadOnlyList<string> OneOf, IReadOnlyList<string> AtMostOneOf) : Shape
+internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList<string> OneOf, IReadOnlyList<string> AtMostOneOf) : ValueSchema
 {
     /// <summary>Maps the key names of other tools to ours, for suggestions.</summary>
-    private static readonly Dictionary<string, string> Elsewhere = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, string> Synonyms = new(StringComparer.Ordinal)
     {
         ["name"] = "component", ["cmd"] = "command", ["exec"] = "command", ["env"] = "environment", ["health"] = "checks", ["healthcheck"] = "checks", ["instances"] = "count", ["scale"] = "count", ["volumes"] = "data", ["cron"] = "schedule",
     };
 
-    public ObjectShape(params Key[] keys)
+    public ObjectSchema(params SchemaKey[] keys)
         : this(keys, [], [])
     {
     }
@@ -53,22 +53,22 @@ internal sealed record ObjectShape(IReadOnlyList<Key> Keys, IReadOnlyList<string
 
     public override string Expected => $"a mapping with keys ({string.Join(", ", Keys.Select(key => key.Name))})";
 
-    public override bool Fits(YamlNode node) => node is YamlMap;
+    public override bool Matches(YamlNode node) => node is YamlMap;
 
-    public override IEnumerable<ShapeFault> Check(YamlNode node)
+    public override IEnumerable<SchemaError> Check(YamlNode node)
     {
         var map = (YamlMap)node;
-        var meant = map.Entries.Select(entry => Near(entry.Key)).OfType<string>().ToHashSet(StringComparer.Ordinal);
-        var strange = map.Entries.Select(entry => entry.Key).FirstOrDefault(key => !Names.Contains(key.Value) && Near(key) is null);
-        return map.Entries.SelectMany(entry => Check(entry, isListed: ReferenceEquals(entry.Key, strange))).Concat(Missing(map, meant)).Concat(Together(map, meant));
+        var meant = map.Entries.Select(entry => SuggestKey(entry.Key)).OfType<string>().ToHashSet(StringComparer.Ordinal);
+        var firstUnknown = map.Entries.Select(entry => entry.Key).FirstOrDefault(key => !Names.Contains(key.Value) && SuggestKey(key) is null);
+        return map.Entries.SelectMany(entry => Check(entry, listsKnownKeys: ReferenceEquals(entry.Key, firstUnknown))).Concat(CheckRequiredKeys(map, meant)).Concat(CheckKeyGroups(map, meant));
     }
 
-    public override JsonObject Schema()
+    public override JsonObject ToJsonSchema()
     {
         var schema = new JsonObject
         {
             ["type"] = "object",
-            ["properties"] = new JsonObject(Keys.Select(key => KeyValuePair.Create(key.Name, (JsonNode?)Described(key)))),
+            ["properties"] = new JsonObject(Keys.Select(key => KeyValuePair.Create(key.Name, (JsonNode?)DescribedSchema(key)))),
             ["additionalProperties"] = false,
         };
         if (Keys.Any(key => key.IsRequired))
@@ -96,73 +96,73 @@ internal sealed record ObjectShape(IReadOnlyList<Key> Keys, IReadOnlyList<string
     }
 
     /// <summary>Validates one entry of the object.</summary>
-    /// <param name="isListed">Whether the error for an unknown key lists the known keys. Only the first such error does.</param>
-    private IEnumerable<ShapeFault> Check(KeyValuePair<YamlText, YamlNode> entry, bool isListed)
+    /// <param name="listsKnownKeys">Whether the error for an unknown key lists the known keys. Only the first such error does.</param>
+    private IEnumerable<SchemaError> Check(KeyValuePair<YamlText, YamlNode> entry, bool listsKnownKeys)
     {
         var (key, value) = entry;
         if (Keys.FirstOrDefault(known => known.Name == key.Value) is { } found)
         {
-            return found.Shape.Judge($"'{found.Name}'", value);
+            return found.Schema.Validate($"'{found.Name}'", value);
         }
 
         var hint = "";
-        if (Near(key) is { } near)
+        if (SuggestKey(key) is { } near)
         {
             hint = $". Did you mean '{near}'?";
         }
-        else if (isListed)
+        else if (listsKnownKeys)
         {
             hint = $". Valid keys are {string.Join(", ", Names)}";
         }
 
-        return [new ShapeFault(key.At, $"there is no key '{Clip.To(key.Value, 64)}' here{hint}")];
+        return [new SchemaError(key.At, $"there is no key '{Clip.To(key.Value, 64)}' here{hint}")];
     }
 
     /// <summary>
     /// Returns the key that an unknown key probably means. Returns null for a known key, or if no key is similar.
     /// </summary>
-    private string? Near(YamlText key)
+    private string? SuggestKey(YamlText key)
     {
         if (Names.Contains(key.Value))
         {
             return null;
         }
 
-        if (Elsewhere.TryGetValue(key.Value, out var synonym) && Names.Contains(synonym))
+        if (Synonyms.TryGetValue(key.Value, out var synonym) && Names.Contains(synonym))
         {
             return synonym;
         }
 
-        return Nearest.To(Clip.To(key.Value, 64), Names);
+        return SpellingSuggestion.FindClosest(Clip.To(key.Value, 64), Names);
     }
 
     /// <summary>Reports required keys that are missing.</summary>
     /// <param name="meant">Keys that are present but misspelled, and so are not reported again.</param>
-    private IEnumerable<ShapeFault> Missing(YamlMap map, HashSet<string> meant) => Keys
+    private IEnumerable<SchemaError> CheckRequiredKeys(YamlMap map, HashSet<string> meant) => Keys
         .Where(key => key.IsRequired && map.Find(key.Name) is null && !meant.Contains(key.Name))
-        .Select(key => new ShapeFault(map.At, $"'{key.Name}' is missing: {key.Description}"));
+        .Select(key => new SchemaError(map.At, $"'{key.Name}' is missing: {key.Description}"));
 
-    private IEnumerable<ShapeFault> Together(YamlMap map, HashSet<string> meant)
+    private IEnumerable<SchemaError> CheckKeyGroups(YamlMap map, HashSet<string> meant)
     {
         if (OneOf.Count > 0 && OneOf.Count(name => map.Find(name) is not null || meant.Contains(name)) != 1)
         {
-            yield return new ShapeFault(map.At, $"give exactly one of {string.Join(", ", OneOf)}");
+            yield return new SchemaError(map.At, $"give exactly one of {string.Join(", ", OneOf)}");
         }
 
         if (AnyOf.Count > 0 && AnyOf.All(name => map.Find(name) is null && !meant.Contains(name)))
         {
-            yield return new ShapeFault(map.At, $"'{AnyOf[0]}' is missing: {Keys.First(key => key.Name == AnyOf[0]).Description}");
+            yield return new SchemaError(map.At, $"'{AnyOf[0]}' is missing: {Keys.First(key => key.Name == AnyOf[0]).Description}");
         }
 
         if (AtMostOneOf.Count(name => map.Find(name) is not null) > 1)
         {
-            yield return new ShapeFault(map.At, $"give only one of {string.Join(", ", AtMostOneOf)}");
+            yield return new SchemaError(map.At, $"give only one of {string.Join(", ", AtMostOneOf)}");
         }
     }
 
-    private static JsonObject Described(Key key)
+    private static JsonObject DescribedSchema(SchemaKey key)
     {
-        var schema = key.Shape.Schema();
+        var schema = key.Schema.ToJsonSchema();
         schema["description"] = key.Description;
         return schema;
     }
@@ -173,13 +173,13 @@ internal sealed record ObjectShape(IReadOnlyList<Key> Keys, IReadOnlyList<string
 }
 
 /// <summary>A value with a short and a long form, which are distinguished by the type of the YAML node.</summary>
-internal sealed record EitherShape(Shape Short, Shape Long) : Shape
+internal sealed record EitherSchema(ValueSchema Short, ValueSchema Long) : ValueSchema
 {
     public override string Expected => $"{Short.Expected}, or {Long.Expected}";
 
-    public override bool Fits(YamlNode node) => Short.Fits(node) || Long.Fits(node);
+    public override bool Matches(YamlNode node) => Short.Matches(node) || Long.Matches(node);
 
-    public override IEnumerable<ShapeFault> Check(YamlNode node) => (Short.Fits(node) ? Short : Long).Check(node);
+    public override IEnumerable<SchemaError> Check(YamlNode node) => (Short.Matches(node) ? Short : Long).Check(node);
 
-    public override JsonObject Schema() => new() { ["anyOf"] = new JsonArray(Short.Schema(), Long.Schema()) };
+    public override JsonObject ToJsonSchema() => new() { ["anyOf"] = new JsonArray(Short.ToJsonSchema(), Long.ToJsonSchema()) };
 }

@@ -5,10 +5,10 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Model.Fields;
 
 /// <summary>The sections of a component file in which a key is allowed.</summary>
-internal enum KeyOf
+internal enum KeyScope
 {
     /// <summary>The sections that describe a process: a component without parts, and each part.</summary>
-    Program,
+    Process,
     Component,
     Part,
 }
@@ -20,24 +20,24 @@ internal sealed class Field<T>
     public const string Required = "required";
 
     /// <summary>Null if files express this field through other keys.</summary>
-    public Key? Key { get; init; }
+    public SchemaKey? Key { get; init; }
 
     /// <summary>Help text in Markdown.</summary>
     public string Meaning { get; init; } = "";
 
     /// <summary>Describes the default that applies if the key is absent, or empty if there is none.</summary>
-    public string Standard { get; init; } = "";
+    public string DefaultText { get; init; } = "";
 
-    public KeyOf Of { get; init; }
+    public KeyScope Scope { get; init; }
 
     /// <summary>The name in the stored JSON, or empty if the field is stored under other names.</summary>
-    public string Stored { get; init; } = "";
+    public string StoredName { get; init; } = "";
 
     /// <summary>The release that introduced the field, or 0 for the upcoming release.</summary>
     public uint Since { get; init; }
 
     /// <summary>True if the field can change without restarting the instance.</summary>
-    public bool IsAround { get; init; }
+    public bool IsHotReloadable { get; init; }
 
     public Func<T, YamlMap, T> Read { get; init; } = (record, _) => record;
 
@@ -53,12 +53,12 @@ internal sealed class Field<T>
     /// <summary>Returns the record with this field reset.</summary>
     public Func<T, T> Reset { get; init; } = record => record;
 
-    public Func<JsonElement, uint, uint> Needs { get; init; } = (_, _) => 1;
+    public Func<JsonElement, uint, uint> RequiredVersion { get; init; } = (_, _) => 1;
 
     /// <summary>Converts help text to one sentence without Markdown, for the JSON Schema and for error messages.</summary>
-    public static string Description(string meaning, string standard)
+    public static string Description(string meaning, string defaultText)
     {
         var plain = Regex.Replace(meaning, @",? ?\[see [^\]]*\]\([^)]*\)|\[([^\]]*)\]\([^)]*\)", "$1").Replace("`", "", StringComparison.Ordinal);
-        return $"{char.ToUpperInvariant(plain[0])}{plain[1..]}{(standard is "" or Required ? "" : $" (default {standard.Replace("`", "", StringComparison.Ordinal)})")}.";
+        return $"{char.ToUpperInvariant(plain[0])}{plain[1..]}{(defaultText is "" or Required ? "" : $" (default {defaultText.Replace("`", "", StringComparison.Ordinal)})")}.";
     }
 }

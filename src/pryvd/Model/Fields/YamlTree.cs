@@ -1,14 +1,14 @@
 namespace Pryvd.Model.Fields;
 
 /// <summary>A position in a file. Line and column count from 1.</summary>
-public readonly record struct Place(int Line, int Column)
+public readonly record struct SourcePosition(int Line, int Column)
 {
     /// <summary>Null for the main file, otherwise the referenced file that contains the position.</summary>
     public string? File { get; init; }
 }
 
 /// <summary>The content of a YAML document, with the position of each value.</summary>
-internal abstract record YamlNode(Place At)
+internal abstract record YamlNode(SourcePosition At)
 {
     /// <summary>Describes the type of the value in error messages.</summary>
     public abstract string Kind { get; }
@@ -21,21 +21,21 @@ internal abstract record YamlNode(Place At)
 
 /// <summary>A scalar value.</summary>
 /// <param name="IsPlain">True if the value is unquoted, so that it may be a number or a boolean.</param>
-internal sealed record YamlText(Place At, string Value, bool IsPlain) : YamlNode(At)
+internal sealed record YamlText(SourcePosition At, string Value, bool IsPlain) : YamlNode(At)
 {
-    public bool IsNothing => IsPlain && Value is "" or "~" or "null";
+    public bool IsNull => IsPlain && Value is "" or "~" or "null";
 
-    public override string Kind => IsNothing ? "nothing" : "one value";
+    public override string Kind => IsNull ? "nothing" : "one value";
 }
 
-internal sealed record YamlList(Place At, IReadOnlyList<YamlNode> Items) : YamlNode(At)
+internal sealed record YamlList(SourcePosition At, IReadOnlyList<YamlNode> Items) : YamlNode(At)
 {
     public override string Kind => "a list";
 }
 
 /// <summary>A mapping.</summary>
 /// <param name="Entries">The entries in file order. Keys are unique.</param>
-internal sealed record YamlMap(Place At, IReadOnlyList<KeyValuePair<YamlText, YamlNode>> Entries) : YamlNode(At)
+internal sealed record YamlMap(SourcePosition At, IReadOnlyList<KeyValuePair<YamlText, YamlNode>> Entries) : YamlNode(At)
 {
     public override string Kind => "a mapping";
 

@@ -60,13 +60,13 @@ public sealed record Job
 }
 
 /// <summary>A job's record after a step, and the node changes that are applied together with it.</summary>
-public sealed record JobChange(Job Job, ImmutableArray<NodeWish> Nodes)
+public sealed record JobChange(Job Job, ImmutableArray<JobNodeAction> Nodes)
 {
     /// <summary>Decisions about instances that are applied together with the step.</summary>
     public ImmutableArray<JobDecision> Instances { get; init; } = [];
 
     /// <summary>Changes of users' homes that are applied together with the step.</summary>
-    public ImmutableArray<UserWish> Users { get; init; } = [];
+    public ImmutableArray<UserHomeChange> Users { get; init; } = [];
 
     /// <summary>The subjects that the step backed up (<see cref="ClusterState.Backups"/>).</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
@@ -76,7 +76,7 @@ public sealed record JobChange(Job Job, ImmutableArray<NodeWish> Nodes)
 }
 
 /// <summary>One of the <see cref="NodeActions"/>, to be applied to a node.</summary>
-public sealed record NodeWish(string Node, string Action);
+public sealed record JobNodeAction(string Node, string Action);
 
 /// <summary>The state of a job. The last three states are final.</summary>
 public enum JobState
@@ -105,7 +105,7 @@ public enum JobState
 /// <param name="Key">The key of the <see cref="Users.UserName"/>.</param>
 /// <param name="FromGeneration">Generation of the source's assignment.</param>
 /// <param name="ToGeneration">Generation of the target's assignment.</param>
-public sealed record UserWish(string Key, InstanceId From, long FromGeneration, InstanceId To, long ToGeneration)
+public sealed record UserHomeChange(string Key, InstanceId From, long FromGeneration, InstanceId To, long ToGeneration)
 {
     /// <summary>
     /// For a user that the cluster does not know yet, the name under which the user is created in <see cref="To"/>. Otherwise
@@ -117,5 +117,5 @@ public sealed record UserWish(string Key, InstanceId From, long FromGeneration, 
     /// Instead of a move, all of the user's data is to be deleted from <see cref="From"/>. If that is the user's home, the user
     /// is removed.
     /// </summary>
-    public bool Ends { get; init; }
+    public bool RemovesUser { get; init; }
 }

@@ -24,7 +24,7 @@ public sealed record JobWork
     public const string Put = "put";
 
     /// <summary>Deletes the backups that the retention policy does not keep.</summary>
-    public const string Tidy = "tidy";
+    public const string Prune = "tidy";
 
     /// <summary>Copies the home of the job's instance to this node.</summary>
     public const string Copy = "copy";
@@ -81,10 +81,10 @@ public sealed record JobWork
     public bool Stop { get; init; }
 
     /// <summary>Index of the command that assigned the task.</summary>
-    public long Given => GivenOf(Id);
+    public long AssignedAt => ParseAssignedAt(Id);
 
     /// <summary>Extracts the log index from a task id.</summary>
-    public static long GivenOf(string id) => long.Parse(id.AsSpan(id.IndexOf('-', StringComparison.Ordinal) + 1), CultureInfo.InvariantCulture);
+    public static long ParseAssignedAt(string id) => long.Parse(id.AsSpan(id.IndexOf('-', StringComparison.Ordinal) + 1), CultureInfo.InvariantCulture);
 
     /// <summary>
     /// Returns the instance id under which drivers and logs know a job's commands. No component can have such a name.

@@ -14,7 +14,7 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
     public bool IsOutage { get; init; }
 
     /// <summary>True if the condition resolves automatically and needs no operator.</summary>
-    public bool IsPassing { get; init; }
+    public bool IsTransient { get; init; }
 
     /// <summary>The affected components, in addition to that of the subject.</summary>
     public IReadOnlyList<string> Components { get; init; } = [];

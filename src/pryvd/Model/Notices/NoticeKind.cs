@@ -38,7 +38,7 @@ public enum NoticeKind
 
 public static class NoticeKinds
 {
-    public static readonly IReadOnlyList<string> Words = [.. Enum.GetNames<NoticeKind>().Select(name => name.ToLowerInvariant())];
+    public static readonly IReadOnlyList<string> AllNames = [.. Enum.GetNames<NoticeKind>().Select(name => name.ToLowerInvariant())];
 
-    public static string Word(this NoticeKind kind) => Words[(int)kind];
+    public static string Word(this NoticeKind kind) => AllNames[(int)kind];
 }

@@ -17,18 +17,18 @@ public static class Silence
 
     public const string Everything = "*";
 
-    public const int MostNames = 100;
+    public const int MaxNames = 100;
 
     /// <summary>Silences are limited so that they cannot be forgotten.</summary>
-    public static readonly TimeSpan Longest = TimeSpan.FromDays(30);
+    public static readonly TimeSpan MaxDuration = TimeSpan.FromDays(30);
 
     private const string Format = "yyyy-MM-dd'T'HH:mm:ss'Z'";
 
     /// <summary>Returns the end of each active silence in cluster time, by name. Expired silences are omitted.</summary>
-    public static SortedDictionary<string, long> Of(VarTable vars, long nowMs)
+    public static SortedDictionary<string, long> Read(VarTable vars, long nowMs)
     {
         var silences = new SortedDictionary<string, long>(StringComparer.Ordinal);
-        if (vars.Find(new VarName(VarScope.Cluster, Key)) is not { } set || Problem(set.Json) is not null)
+        if (vars.Find(new VarName(VarScope.Cluster, Key)) is not { } set || Validate(set.Json) is not null)
         {
             return silences;
         }
@@ -46,7 +46,7 @@ public static class Silence
     }
 
     /// <summary>Formats silences as the value of the setting.</summary>
-    public static string Text(IReadOnlyDictionary<string, long> silences)
+    public static string ToJson(IReadOnlyDictionary<string, long> silences)
     {
         var json = new CanonicalJson();
         foreach (var (name, untilMs) in silences)
@@ -63,15 +63,15 @@ public static class Silence
         && (silences.ContainsKey(Everything) || silences.ContainsKey(key.Split(' ')[0]) || (key.Split('/') is [_, var name, ..] && silences.ContainsKey(name)));
 
     /// <summary>Returns true if the name is the wildcard, a kind of notice, or an existing component or node.</summary>
-    public static bool Knows(ClusterState state, string name) =>
-        name == Everything || NoticeKinds.Words.Contains(name) || state.Running.Components.ContainsKey(name) || state.Nodes.FindLiving(name) is not null;
+    public static bool IsKnownName(ClusterState state, string name) =>
+        name == Everything || NoticeKinds.AllNames.Contains(name) || state.Running.Components.ContainsKey(name) || state.Nodes.FindActive(name) is not null;
 
     /// <summary>Returns an error message, or null if the value is valid.</summary>
-    public static string? Problem(string json)
+    public static string? Validate(string json)
     {
         using var document = JsonDocument.Parse(json);
-        return document.RootElement is { ValueKind: JsonValueKind.Object } value && value.EnumerateObject().Count() <= MostNames && value.EnumerateObject().All(item => TryRead(item.Value, out _))
-            ? null : $$"""{{Key}} must be an object with at most {{MostNames}} moments, such as {"web": "2027-01-31T18:00:00Z"}; 'pryvd notify silence' sets it""";
+        return document.RootElement is { ValueKind: JsonValueKind.Object } value && value.EnumerateObject().Count() <= MaxNames && value.EnumerateObject().All(item => TryRead(item.Value, out _))
+            ? null : $$"""{{Key}} must be an object with at most {{MaxNames}} moments, such as {"web": "2027-01-31T18:00:00Z"}; 'pryvd notify silence' sets it""";
     }
 
     private static bool TryRead(JsonElement value, out long untilMs)

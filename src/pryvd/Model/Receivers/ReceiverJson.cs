@@ -14,18 +14,18 @@ public static class ReceiverJson
 
     private const int MaxHeaders = 32;
 
-    private static readonly string[] Forms = [.. Enum.GetNames<ReceiverForm>().Select(name => name.ToLowerInvariant())];
-    private static readonly string[] OfMail = ["server", "user", "password", "from"];
+    private static readonly string[] TypeKeys = [.. Enum.GetNames<ReceiverType>().Select(name => name.ToLowerInvariant())];
+    private static readonly string[] MailKeys = ["server", "user", "password", "from"];
     private static readonly string[] Filters = ["components", "groups", "kinds"];
-    private static readonly string[] Keys = [.. Forms, .. OfMail, "headers", "body", .. Filters];
+    private static readonly string[] Keys = [.. TypeKeys, .. MailKeys, "headers", "body", .. Filters];
 
     /// <summary>Returns an error message to print after the variable's key, or null if the value is a valid receiver.</summary>
-    public static string? Problem(string json)
+    public static string? Validate(string json)
     {
         using var document = JsonDocument.Parse(json);
         try
         {
-            return Problem(document.RootElement);
+            return Validate(document.RootElement);
         }
         catch (InvalidOperationException)
         {
@@ -39,44 +39,44 @@ public static class ReceiverJson
     {
         using var document = JsonDocument.Parse(json);
         var value = document.RootElement;
-        var form = Forms.Single(form => value.TryGetProperty(form, out _));
-        var words = form == "command" ? value.GetProperty(form).EnumerateArray().Select(word => word.GetString()!).ToList() : [Text(value, form)];
+        var type = TypeKeys.Single(type => value.TryGetProperty(type, out _));
+        var target = type == "command" ? value.GetProperty(type).EnumerateArray().Select(argument => argument.GetString()!).ToList() : [Text(value, type)];
         return new ReceiverSetting
         {
             Name = name,
-            Form = Enum.Parse<ReceiverForm>(form, ignoreCase: true),
-            To = words[0],
-            Arguments = words[1..],
+            Type = Enum.Parse<ReceiverType>(type, ignoreCase: true),
+            To = target[0],
+            Arguments = target[1..],
             Server = Text(value, "server"),
             User = Text(value, "user"),
             Password = Text(value, "password"),
             From = Text(value, "from"),
             Headers = value.TryGetProperty("headers", out var headers) ? headers.EnumerateObject().ToDictionary(header => header.Name, header => header.Value.GetString()!, StringComparer.OrdinalIgnoreCase) : new Dictionary<string, string>(),
             Body = value.TryGetProperty("body", out var body) ? body.GetRawText() : "",
-            Components = Texts(value, "components"),
-            Groups = Texts(value, "groups"),
-            Kinds = Texts(value, "kinds"),
+            Components = ReadStrings(value, "components"),
+            Groups = ReadStrings(value, "groups"),
+            Kinds = ReadStrings(value, "kinds"),
         };
     }
 
-    private static string? Problem(JsonElement value) => value.ValueKind != JsonValueKind.Object
+    private static string? Validate(JsonElement value) => value.ValueKind != JsonValueKind.Object
         ? """must be an object, such as {"mail": "ops@example.com", "server": "smtp.example.com"} or {"slack": "https://hooks.slack.com/..."}"""
-        : KeysProblem(value, Keys) ?? ToProblem(value) ?? MailProblem(value) ?? WebProblem(value) ?? FilterProblem(value);
+        : ValidateKeys(value, Keys) ?? ValidateDestination(value) ?? ValidateMail(value) ?? ValidateHttp(value) ?? ValidateFilters(value);
 
-    private static string? ToProblem(JsonElement value)
+    private static string? ValidateDestination(JsonElement value)
     {
-        var given = Forms.Where(form => value.TryGetProperty(form, out _)).ToList();
-        return given.Count != 1 ? $"needs one of {string.Join(", ", Forms)}; it has {(given.Count == 0 ? "none" : string.Join(" and ", given))}" : given[0] switch
+        var presentTypes = TypeKeys.Where(type => value.TryGetProperty(type, out _)).ToList();
+        return presentTypes.Count != 1 ? $"needs one of {string.Join(", ", TypeKeys)}; it has {(presentTypes.Count == 0 ? "none" : string.Join(" and ", presentTypes))}" : presentTypes[0] switch
         {
             "mail" => IsText(value, "mail") && Text(value, "mail").Split(',').All(address => address.Contains('@', StringComparison.Ordinal)) ? null : "needs addresses as 'mail', such as \"ops@example.com\"",
-            "command" => IsCommand(value.GetProperty("command")) ? null : $"needs a list as 'command': the absolute path of a program, and at most {MaxWords - 1} arguments",
-            var form => IsText(value, form) && IsUrl(Text(value, form)) && Uri.TryCreate(Text(value, form), UriKind.Absolute, out _) ? null : $"needs an address that begins with http:// or https:// as '{form}'",
+            "command" => IsCommand(value.GetProperty("command")) ? null : $"needs a list as 'command': the absolute path of a program, and at most {MaxArguments - 1} arguments",
+            var type => IsText(value, type) && IsUrl(Text(value, type)) && Uri.TryCreate(Text(value, type), UriKind.Absolute, out _) ? null : $"needs an address that begins with http:// or https:// as '{type}'",
         };
     }
 
-    private static string? MailProblem(JsonElement value)
+    private static string? ValidateMail(JsonElement value)
     {
-        if (OfMail.FirstOrDefault(key => value.TryGetProperty(key, out _)) is not { } first)
+        if (MailKeys.FirstOrDefault(key => value.TryGetProperty(key, out _)) is not { } first)
         {
             return null;
         }
@@ -86,7 +86,7 @@ public static class ReceiverJson
             return $"has '{first}', which is for mail only";
         }
 
-        if (OfMail.FirstOrDefault(key => value.TryGetProperty(key, out _) && !IsText(value, key)) is { } empty)
+        if (MailKeys.FirstOrDefault(key => value.TryGetProperty(key, out _) && !IsText(value, key)) is { } empty)
         {
             return $"needs a text as '{empty}'";
         }
@@ -99,7 +99,7 @@ public static class ReceiverJson
         return value.TryGetProperty("user", out _) != value.TryGetProperty("password", out _) ? "needs 'user' and 'password' together" : null;
     }
 
-    private static string? WebProblem(JsonElement value)
+    private static string? ValidateHttp(JsonElement value)
     {
         var isWeb = !value.TryGetProperty("mail", out _) && !value.TryGetProperty("command", out _);
         if (value.TryGetProperty("body", out _) && !value.TryGetProperty("http", out _))
@@ -126,11 +126,11 @@ public static class ReceiverJson
         return distinctCount < headers.EnumerateObject().Count() ? "has a header twice" : null;
     }
 
-    private static string? FilterProblem(JsonElement value)
+    private static string? ValidateFilters(JsonElement value)
     {
-        if (Filters.FirstOrDefault(key => value.TryGetProperty(key, out var names) && !IsNames(names)) is { } wrong)
+        if (Filters.FirstOrDefault(key => value.TryGetProperty(key, out var names) && !IsNames(names)) is { } invalidKey)
         {
-            return $"needs a list of names as '{wrong}', such as [\"web\"]";
+            return $"needs a list of names as '{invalidKey}', such as [\"web\"]";
         }
 
         if (Filters.FirstOrDefault(key => value.TryGetProperty("alive", out _) && value.TryGetProperty(key, out _)) is { } filter)
@@ -138,9 +138,9 @@ public static class ReceiverJson
             return $"has '{filter}' for 'alive', which tells nothing but that all is well";
         }
 
-        if (Texts(value, "kinds").FirstOrDefault(kind => !NoticeKinds.Words.Contains(kind)) is { } unknown)
+        if (ReadStrings(value, "kinds").FirstOrDefault(kind => !NoticeKinds.AllNames.Contains(kind)) is { } unknown)
         {
-            return $"has the kind '{Clip.To(unknown, 32)}', which is none of {string.Join(", ", NoticeKinds.Words)}";
+            return $"has the kind '{Clip.To(unknown, 32)}', which is none of {string.Join(", ", NoticeKinds.AllNames)}";
         }
 
         return null;
@@ -149,5 +149,5 @@ public static class ReceiverJson
     private static bool IsNames(JsonElement names) =>
         names.ValueKind == JsonValueKind.Array && names.GetArrayLength() is > 0 and <= MaxNames && names.EnumerateArray().All(name => name.ValueKind == JsonValueKind.String && Names.IsName(name.GetString()!));
 
-    private static IReadOnlyList<string> Texts(JsonElement value, string key) => value.TryGetProperty(key, out var list) ? [.. list.EnumerateArray().Select(item => item.GetString()!)] : [];
+    private static IReadOnlyList<string> ReadStrings(JsonElement value, string key) => value.TryGetProperty(key, out var list) ? [.. list.EnumerateArray().Select(item => item.GetString()!)] : [];
 }

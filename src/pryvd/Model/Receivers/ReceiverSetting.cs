@@ -19,7 +19,7 @@ public sealed record ReceiverSetting
 
     public required string Name { get; init; }
 
-    public required ReceiverForm Form { get; init; }
+    public required ReceiverType Type { get; init; }
 
     /// <summary>A URL, comma-separated mail addresses, or a command's executable.</summary>
     public required string To { get; init; }
@@ -57,7 +57,7 @@ public sealed record ReceiverSetting
     public static IEnumerable<ExtraVar> In(VarTable vars) => vars.InScope(VarScope.Cluster).Where(item => IsKey(item.Name.Key));
 
     /// <summary>Returns true if the notice passes the receiver's filters and is not about the receiver itself.</summary>
-    public bool Wants(ClusterState state, Notice notice) =>
+    public bool Matches(ClusterState state, Notice notice) =>
         (Kinds.Count == 0 || Kinds.Contains(notice.Kind.Word()))
         && (Components.Count == 0 || ComponentsOf(notice).Any(Components.Contains))
         && (Groups.Count == 0 || GroupsOf(state, notice).Any(Groups.Contains))
@@ -71,11 +71,11 @@ public sealed record ReceiverSetting
     /// </summary>
     private static IEnumerable<string> GroupsOf(ClusterState state, Notice notice) => notice.Subject.Split('/') is ["node", var name]
         ? [state.Nodes.Find(name)?.Group ?? ""]
-        : ComponentsOf(notice).SelectMany(component => state.Running.Assignments.Of(component)).Select(held => state.Nodes.Find(held.Node)?.Group ?? "");
+        : ComponentsOf(notice).SelectMany(component => state.Running.Assignments.ForComponent(component)).Select(assignment => state.Nodes.Find(assignment.Node)?.Group ?? "");
 }
 
 /// <summary>How a notification is sent. The lower-case names are keys of the setting.</summary>
-public enum ReceiverForm
+public enum ReceiverType
 {
     Mail,
     Slack,

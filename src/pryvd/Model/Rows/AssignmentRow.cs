@@ -30,14 +30,14 @@ public static class AssignmentRow
         Ports = ReadNumbers(row.Object("ports"), (ports, name) => ports.Int(name)),
         HomeJob = row.OptionalNumber("home_job"),
         HomeFrom = row.OptionalNumber("home_from"),
-        GivenMs = row.OptionalNumber("given_ms"),
+        VersionAssignedMs = row.OptionalNumber("given_ms"),
         Verify = row.OptionalNumber("verify"),
         Role = row.Has("role") ? row.Choice<InstanceRole>("role") : InstanceRole.Alone,
         ArrivalGeneration = row.OptionalNumber("came"),
         InSync = row.Has("in_sync"),
         SyncMs = row.OptionalNumber("sync_ms"),
         AwaitingMs = row.OptionalNumber("awaiting_ms"),
-        SeenMs = row.OptionalNumber("seen_ms"),
+        ScheduleCheckedMs = row.OptionalNumber("seen_ms"),
         Runs = row.Has("runs") ? row.Objects("runs", run => new PastRun(run.Number("start_ms"), run.Number("end_ms"), run.OptionalText("failure"))) : [],
         Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
         Rollback = RollbackDataRow.Read(row),
@@ -66,13 +66,13 @@ public static class AssignmentRow
             .Aggregate(new CanonicalJson(), (ports, port) => ports.Number(port.Key, port.Value)))
         .OptionalNumber("home_job", item.HomeJob)
         .OptionalNumber("home_from", item.HomeFrom)
-        .OptionalNumber("given_ms", item.GivenMs)
+        .OptionalNumber("given_ms", item.VersionAssignedMs)
         .OptionalNumber("verify", item.Verify)
         .OptionalNumber("came", item.ArrivalGeneration)
         .OptionalNumber("in_sync", item.InSync ? 1 : 0)
         .OptionalNumber("sync_ms", item.SyncMs)
         .OptionalNumber("awaiting_ms", item.AwaitingMs)
-        .OptionalNumber("seen_ms", item.SeenMs)
+        .OptionalNumber("seen_ms", item.ScheduleCheckedMs)
         .Runs(item.Runs)
         .OptionalNumber("release", item.Release)
         .OptionalNumber("restarts_changed", item.RestartsChanged ? 1 : 0)

@@ -15,7 +15,7 @@ public static class ClusterRow
         .Bytes("authority_certificate", cluster.AuthorityCertificate)
         .Bytes("wrapped_keys", cluster.WrappedKeys)
         .Bytes("recovery_public_key", cluster.RecoveryPublicKey)
-        .Number("former_dead_timeout_ms", cluster.FormerDeadTimeoutMs)
+        .Number("former_dead_timeout_ms", cluster.PreviousDeadTimeoutMs)
         .OptionalNumber("time_set_back_ms", cluster.TimeSetBackMs)
         .End();
 
@@ -28,7 +28,7 @@ public static class ClusterRow
         AuthorityCertificate = row.Bytes("authority_certificate"),
         WrappedKeys = row.Bytes("wrapped_keys"),
         RecoveryPublicKey = row.Bytes("recovery_public_key"),
-        FormerDeadTimeoutMs = row.Int("former_dead_timeout_ms"),
+        PreviousDeadTimeoutMs = row.Int("former_dead_timeout_ms"),
         TimeSetBackMs = row.OptionalNumber("time_set_back_ms"),
     });
 }

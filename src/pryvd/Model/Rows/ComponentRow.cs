@@ -12,7 +12,7 @@ public static class ComponentRow
 
     /// <summary>Formats only the update state, or returns an empty string if there is no update.</summary>
     public static string ShowUpdate(Component component) =>
-        component.Update == UpdateState.None ? "" : Of(component.Update).Number("version", component.Version).EndText();
+        component.Update == UpdateState.None ? "" : WriteUpdate(component.Update).Number("version", component.Version).EndText();
 
     public static Component Read(string key, string json) => RowReader.Read(key, json, row => new Component
     {
@@ -24,7 +24,7 @@ public static class ComponentRow
         Deleting = row.Flag("deleting"),
         RestartFrom = row.OptionalNumber("restart"),
         Released = row.OptionalNumber("released"),
-        LeftData = row.Has("left_data") ? row.Choice<LeftData>("left_data") : LeftData.Stays,
+        DataRetention = row.Has("left_data") ? row.Choice<DataRetention>("left_data") : DataRetention.Stays,
         EmptyFrom = row.OptionalNumber("empty_from"),
         Update = row.Has("update") ? ReadUpdate(row.Object("update")) : UpdateState.None,
         Changed = row.Index("changed"),
@@ -39,11 +39,11 @@ public static class ComponentRow
             .Flag("deleting", component.Deleting);
 
         // Fields with default values are omitted, so that the row matches those of earlier versions.
-        return (component.Update == UpdateState.None ? json : json.Object("update", Of(component.Update))).OptionalNumber("restart", component.RestartFrom).OptionalNumber("released", component.Released)
-            .OptionalText("left_data", component.LeftData == LeftData.Stays ? "" : component.LeftData.Word()).OptionalNumber("empty_from", component.EmptyFrom).Json("spec", component.SpecJson);
+        return (component.Update == UpdateState.None ? json : json.Object("update", WriteUpdate(component.Update))).OptionalNumber("restart", component.RestartFrom).OptionalNumber("released", component.Released)
+            .OptionalText("left_data", component.DataRetention == DataRetention.Stays ? "" : component.DataRetention.Word()).OptionalNumber("empty_from", component.EmptyFrom).Json("spec", component.SpecJson);
     }
 
-    private static CanonicalJson Of(UpdateState update) => new CanonicalJson()
+    private static CanonicalJson WriteUpdate(UpdateState update) => new CanonicalJson()
         .Text("stage", update.Stage.Word())
         .Flag("paused", update.IsPaused)
         .OptionalNumber("failed", update.Failed)

@@ -23,7 +23,7 @@ public static class ComponentVersionRow
         TimeMs = row.Number("time_ms"),
         Actor = row.Actor("actor"),
         Cause = row.Text("cause"),
-        Fate = row.Choice<VersionFate>("fate"),
+        Fate = row.Choice<VersionOutcome>("fate"),
         Reason = row.OptionalText("reason"),
         SpecJson = row.Json("spec"),
     });

@@ -10,7 +10,7 @@ public static class DeletedComponentRow
         .Number("version", item.Version)
         .Number("deleted", item.Deleted.Value)
         .OptionalNumber("stopped", item.Stopped ? 1 : 0)
-        .OptionalNumber("ends", item.EndsMs)
+        .OptionalNumber("ends", item.ExpiresMs)
         .OptionalNumber("empty_from", item.EmptyFrom)
         .End();
 
@@ -18,7 +18,7 @@ public static class DeletedComponentRow
         new DeletedComponent(row.Text("name"), row.Number("version"), row.Index("deleted"))
         {
             Stopped = row.OptionalNumber("stopped") == 1,
-            EndsMs = row.OptionalNumber("ends"),
+            ExpiresMs = row.OptionalNumber("ends"),
             EmptyFrom = row.OptionalNumber("empty_from"),
         });
 }

@@ -8,7 +8,7 @@ namespace Pryvd.Model.Rows;
 public static class EventRow
 {
     /// <summary>The returned bytes are valid until the scratch writer is reused.</summary>
-    public static ReadOnlySpan<byte> Write(Event item, CanonicalJson scratch) => Begin(item, scratch)
+    public static ReadOnlySpan<byte> Write(Event item, CanonicalJson scratch) => WriteHeader(item, scratch)
         .Text("subject", item.Subject)
         .Json("old", item.OldValue)
         .Json("new", item.NewValue)
@@ -19,7 +19,7 @@ public static class EventRow
     /// identifies the subject.
     /// </summary>
     /// <param name="history">The history key of the new version.</param>
-    public static ReadOnlySpan<byte> Write(Event item, ReadOnlySpan<char> history, CanonicalJson scratch) => Begin(item, scratch)
+    public static ReadOnlySpan<byte> Write(Event item, ReadOnlySpan<char> history, CanonicalJson scratch) => WriteHeader(item, scratch)
         .Text("history", history)
         .Close();
 
@@ -42,7 +42,7 @@ public static class EventRow
         ? new EventSubject(name)
         : throw new FormatException("its history key has no variable name");
 
-    private static CanonicalJson Begin(Event item, CanonicalJson scratch) => scratch.Clear()
+    private static CanonicalJson WriteHeader(Event item, CanonicalJson scratch) => scratch.Clear()
         .Number("time_ms", item.TimeMs)
         .Actor("actor", item.Actor)
         .Text("kind", item.Kind)

@@ -24,7 +24,7 @@ public static class InstanceStatusRow
         row.Number("since_ms"),
         row.Index("changed"))
     {
-        ReportedNote = row.Has("note") ? row.Choice<StatusNote>("note") : StatusNote.None,
+        ReportedNote = row.Has("note") ? row.Choice<StatusReason>("note") : StatusReason.None,
     });
 
     private static CanonicalJson Fields(InstanceStatus item) => new CanonicalJson()

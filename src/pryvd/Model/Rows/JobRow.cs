@@ -11,7 +11,7 @@ public static class JobRow
 
     public static byte[] Write(Job job)
     {
-        var row = Public(job)
+        var row = PublicFields(job)
             .Number("id", job.Id)
             .Object("values", Write(job.Values))
             .Actor("actor", job.Actor)
@@ -23,7 +23,7 @@ public static class JobRow
     }
 
     /// <summary>Formats a job for an event.</summary>
-    public static string Show(Job job) => Public(job).EndText();
+    public static string Show(Job job) => PublicFields(job).EndText();
 
     public static Job Read(string key, string json) => RowReader.Read(key, json, row => new Job
     {
@@ -42,7 +42,7 @@ public static class JobRow
         Changed = row.Index("changed"),
     });
 
-    private static CanonicalJson Public(Job job) => new CanonicalJson()
+    private static CanonicalJson PublicFields(Job job) => new CanonicalJson()
         .Text("kind", job.Kind)
         .Texts("subjects", job.Subjects)
         .Text("state", job.State.Word())
@@ -79,5 +79,5 @@ public static class JobRow
     private static ImmutableSortedDictionary<string, string> ReadValues(RowReader row) =>
         row.Names.ToImmutableSortedDictionary(name => name, row.Text, StringComparer.Ordinal);
 
-    private static JobState ReadState(string word) => Words.TryParseJobState(word, out var state) ? state : throw new FormatException($"'{word}' is no state of a job");
+    private static JobState ReadState(string word) => EnumNames.TryParseJobState(word, out var state) ? state : throw new FormatException($"'{word}' is no state of a job");
 }

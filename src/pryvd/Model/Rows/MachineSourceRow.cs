@@ -7,7 +7,7 @@ public static class MachineSourceRow
 {
     public static byte[] Write(MachineSource source) => new CanonicalJson()
         .Text("name", source.Name)
-        .OptionalText("problem", source.Problem)
+        .OptionalText("problem", source.Error)
         .Objects("machines", source.Machines.Values.Select(machine => new CanonicalJson()
             .Text("name", machine.Name)
             .OptionalText("address", machine.Address)

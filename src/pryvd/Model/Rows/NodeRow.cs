@@ -6,7 +6,7 @@ namespace Pryvd.Model.Rows;
 /// <summary>A row of table nodes, keyed by node id.</summary>
 public static class NodeRow
 {
-    public static byte[] Write(Node node) => WithWarnings(Public(node), node)
+    public static byte[] Write(Node node) => WithWarnings(PublicFields(node), node)
         .Tags("own_tags", node.Tags)
         .Tags("reported_tags", node.ReportedTags)
         .Object("certificate", Write(node.Certificate))
@@ -19,7 +19,7 @@ public static class NodeRow
         .End();
 
     /// <summary>Formats a node for an event.</summary>
-    public static string Show(Node node) => WithWarnings(Public(node), node).Tags("tags", node.EffectiveTags).EndText();
+    public static string Show(Node node) => WithWarnings(PublicFields(node), node).Tags("tags", node.EffectiveTags).EndText();
 
     public static Node Read(string key, string json) => RowReader.Read(key, json, row => new Node
     {
@@ -40,40 +40,40 @@ public static class NodeRow
         Transitions = row.Number("transitions"),
         Changed = row.Index("changed"),
         Cordoned = row.Flag("cordoned"),
-        Before = row.Text("before") is { Length: > 0 } before ? ReadState(before) : null,
+        PreviousState = row.Text("before") is { Length: > 0 } before ? ReadState(before) : null,
         OldDisk = row.Has("disk_ms") ? new OldDisk(row.Number("disk_ms"), row.Number("disk_since_ms"), row.Index("disk_since")) : null,
         ReportedWarnings = row.Has("warnings") ? NodeWarnings.From(row.Objects("warnings", ReadWarning)) : NodeWarnings.Empty,
-        Trouble = ReadTrouble(row.OptionalText("trouble"), row.OptionalText("trouble_text")),
+        Condition = ReadCondition(row.OptionalText("trouble"), row.OptionalText("trouble_text")),
     });
 
     /// <summary>Returns null if there is no condition, or if this version does not know its kind.</summary>
-    public static NodeTrouble? ReadTrouble(string word, string text) =>
-        Words.TryParseTrouble(word, out var kind) && kind != TroubleKind.None ? new NodeTrouble(kind, Clip.To(text, NodeTrouble.MaxText)) : null;
+    public static NodeCondition? ReadCondition(string word, string text) =>
+        EnumNames.TryParseCondition(word, out var kind) && kind != NodeConditionKind.None ? new NodeCondition(kind, Clip.To(text, NodeCondition.MaxText)) : null;
 
     public static NodeState ReadState(string word) =>
-        Words.TryParseState(word, out var state) ? state : throw new FormatException($"'{word}' is no state of a node");
+        EnumNames.TryParseState(word, out var state) ? state : throw new FormatException($"'{word}' is no state of a node");
 
-    private static CanonicalJson Public(Node node) => new CanonicalJson()
+    private static CanonicalJson PublicFields(Node node) => new CanonicalJson()
         .Text("id", node.Id.Value)
         .Text("name", node.Name)
         .Text("address", node.Address)
         .Text("member", node.MemberText)
         .Text("state", node.State.Word())
-        .Text("before", node.Before?.Word() ?? "")
+        .Text("before", node.PreviousState?.Word() ?? "")
         .Flag("cordoned", node.Cordoned)
         .Text("role", node.Role.Word())
         .Text("datacenter", node.Datacenter)
         .Text("group", node.Group)
         .Text("version", node.Version)
         .Number("command_version", node.CommandVersion)
-        .OptionalText("trouble", node.Trouble?.Kind.Word() ?? "")
-        .OptionalText("trouble_text", node.Trouble?.Text ?? "");
+        .OptionalText("trouble", node.Condition?.Kind.Word() ?? "")
+        .OptionalText("trouble_text", node.Condition?.Text ?? "");
 
     private static CanonicalJson WithWarnings(CanonicalJson row, Node node) =>
         node.ReportedWarnings.Count == 0 ? row : row.Objects("warnings", node.ReportedWarnings.Select(Write));
 
     private static CanonicalJson Write(NodeWarning warning) => new CanonicalJson()
-        .Text("kind", ComponentWords.WordOf(warning.Kind))
+        .Text("kind", ComponentEnumNames.WordOf(warning.Kind))
         .OptionalText("subject", warning.Subject)
         .OptionalNumber("expires_ms", warning.ExpiresMs);
 
@@ -100,5 +100,5 @@ public static class NodeRow
     }
 
     private static NodeRole ReadRole(string word) =>
-        Words.TryParseRole(word, out var role) ? role : throw new FormatException($"'{word}' is no role");
+        EnumNames.TryParseRole(word, out var role) ? role : throw new FormatException($"'{word}' is no role");
 }

@@ -14,11 +14,11 @@ public sealed class RowChanges
 
     public RowChange this[int number] => _changes[number];
 
-    public void Put(Table table, ReadOnlySpan<char> key, ReadOnlySpan<byte> value, bool isNew, Event? made = null)
+    public void Put(Table table, ReadOnlySpan<char> key, ReadOnlySpan<byte> value, bool isNew, Event? storedEvent = null)
     {
         var bytes = new byte[Encoding.UTF8.GetByteCount(key)];
         Encoding.UTF8.GetBytes(key, bytes);
-        _changes.Add(new RowChange(table, bytes, value.ToArray(), isNew, made));
+        _changes.Add(new RowChange(table, bytes, value.ToArray(), isNew, storedEvent));
     }
 
     public void Delete(Table table, ReadOnlySpan<char> key) => Put(table, key, default, isNew: false);
@@ -30,8 +30,8 @@ public sealed class RowChanges
 /// <param name="Key">The key in UTF-8.</param>
 /// <param name="Value">Canonical JSON, or empty to delete the row.</param>
 /// <param name="IsNew">True if no row has this key, so the store need not look up an old value.</param>
-/// <param name="Made">For a row of table events, the event that it holds.</param>
-public readonly record struct RowChange(Table Table, byte[] Key, byte[] Value, bool IsNew, Event? Made = null)
+/// <param name="StoredEvent">For a row of table events, the event that it holds.</param>
+public readonly record struct RowChange(Table Table, byte[] Key, byte[] Value, bool IsNew, Event? StoredEvent = null)
 {
     public bool IsDeleted => Value.Length == 0;
 }

@@ -6,11 +6,11 @@ namespace Pryvd.Model.Rows;
 public static class RowKey
 {
     /// <summary>Large enough for any key. The longest consists of a scope, a variable key and a version.</summary>
-    public const int Room = 512;
+    public const int BufferLength = 512;
 
     /// <summary>Formats a key and returns the used part of the buffer.</summary>
-    /// <param name="room">A buffer of <see cref="Room"/> characters.</param>
+    /// <param name="buffer">A buffer of <see cref="BufferLength"/> characters.</param>
     public static ReadOnlySpan<char> Write(
-        Span<char> room, [InterpolatedStringHandlerArgument(nameof(room))] scoped ref MemoryExtensions.TryWriteInterpolatedStringHandler key) =>
-        room.TryWrite(ref key, out var length) ? room[..length] : throw new ArgumentException($"a key has more than {room.Length} characters", nameof(key));
+        Span<char> buffer, [InterpolatedStringHandlerArgument(nameof(buffer))] scoped ref MemoryExtensions.TryWriteInterpolatedStringHandler key) =>
+        buffer.TryWrite(ref key, out var length) ? buffer[..length] : throw new ArgumentException($"a key has more than {buffer.Length} characters", nameof(key));
 }

@@ -75,7 +75,7 @@ public readonly struct RowReader
 
     /// <summary>Parses an enum value from its stored name.</summary>
     public T Choice<T>(string name)
-        where T : struct, Enum => ComponentWords.TryParse<T>(Text(name), out var value) ? value : throw new FormatException($"'{Text(name)}' is no {name}");
+        where T : struct, Enum => ComponentEnumNames.TryParse<T>(Text(name), out var value) ? value : throw new FormatException($"'{Text(name)}' is no {name}");
 
     public InstanceId Instance() => InstanceId.TryParse(Text("instance"), out var id) ? id : throw new FormatException($"'{Text("instance")}' is no instance");
 
@@ -87,4 +87,4 @@ public readonly struct RowReader
 }
 
 /// <summary>Thrown when a stored row has contents that this code never writes.</summary>
-public sealed class RowDamageException(string what) : Exception(what);
+public sealed class RowDamageException(string message) : Exception(message);

@@ -8,12 +8,12 @@ namespace Pryvd.Model.Rows;
 /// <summary>The replicated tables: their names, their row keys, and their location in the in-memory state.</summary>
 public static class Tables
 {
-    private static readonly List<Table> Known = [];
+    private static readonly List<Table> Registered = [];
 
-    public static readonly Table<ClusterInfo> Cluster = Held(
+    public static readonly Table<ClusterInfo> Cluster = InMemory(
         "cluster", _ => ClusterRow.Key, ClusterRow.Write, ClusterRow.Read, (state, cluster) => state with { Cluster = cluster }, (state, _) => state with { Cluster = null });
 
-    public static readonly Table<Node> Nodes = Held(
+    public static readonly Table<Node> Nodes = InMemory(
         "nodes", node => node.Id.Value, NodeRow.Write, NodeRow.Read,
         (state, node) => state with { Nodes = state.Nodes.Put(node) },
         (state, node) => state with { Nodes = state.Nodes.Remove(node) });
@@ -28,17 +28,17 @@ public static class Tables
 
     public static readonly Table VarHistory = OnDisk("var_history");
 
-    public static readonly Table<Token> Tokens = Held(
+    public static readonly Table<Token> Tokens = InMemory(
         "tokens", token => token.Id, TokenRow.Write, TokenRow.Read,
         (state, token) => state with { Tokens = state.Tokens.SetItem(token.Id, token) },
         (state, token) => state with { Tokens = state.Tokens.Remove(token.Id) });
 
-    public static readonly Table<RevokedCertificate> Revoked = Held(
+    public static readonly Table<RevokedCertificate> Revoked = InMemory(
         "revoked", revoked => revoked.Serial, RevokedRow.Write, RevokedRow.Read,
         (state, revoked) => state with { Revoked = state.Revoked.SetItem(revoked.Serial, revoked) },
         (state, revoked) => state with { Revoked = state.Revoked.Remove(revoked.Serial) });
 
-    public static readonly Table<Commissioned> Commissioned = Held(
+    public static readonly Table<Commissioned> Commissioned = InMemory(
         "commissioned", name => name.Name, CommissionedRow.Write, CommissionedRow.Read,
         (state, name) => state with { Commissioned = state.Commissioned.SetItem(name.Name, name) },
         (state, name) => state with { Commissioned = state.Commissioned.Remove(name.Name) });
@@ -47,12 +47,12 @@ public static class Tables
 
     public static readonly Table Requests = OnDisk("requests");
 
-    public static readonly Table<Component> Components = Held(
+    public static readonly Table<Component> Components = InMemory(
         "components", component => component.Name, ComponentRow.Write, ComponentRow.Read,
         (state, component) => state.With(running => running with { Components = running.Components.SetItem(component.Name, component) }),
         (state, component) => state.With(running => running with { Components = running.Components.Remove(component.Name) }));
 
-    public static readonly Table<DeletedComponent> DeletedComponents = Held(
+    public static readonly Table<DeletedComponent> DeletedComponents = InMemory(
         "deleted_components", deleted => deleted.Name, DeletedComponentRow.Write, DeletedComponentRow.Read,
         (state, deleted) => state.With(running => running with { Deleted = running.Deleted.SetItem(deleted.Name, deleted) }),
         (state, deleted) => state.With(running => running with { Deleted = running.Deleted.Remove(deleted.Name) }));
@@ -62,73 +62,73 @@ public static class Tables
     /// <summary>Assignments are also in memory, but are loaded separately because each needs its spec from another row.</summary>
     public static readonly Table Assignments = OnDisk("assignments");
 
-    public static readonly Table<InstanceStatus> InstanceStatuses = Held(
+    public static readonly Table<InstanceStatus> InstanceStatuses = InMemory(
         "instance_statuses", status => status.Instance.ToString(), InstanceStatusRow.Write, InstanceStatusRow.Read,
         (state, status) => state.With(running => running with { Statuses = running.Statuses.SetItem(status.Instance, status) }),
         (state, status) => state.With(running => running with { Statuses = running.Statuses.Remove(status.Instance) }));
 
-    public static readonly Table<KeyValuePair<NodeId, long>> Graces = Held(
+    public static readonly Table<KeyValuePair<NodeId, long>> Graces = InMemory(
         "graces", grace => grace.Key.Value, AmountRow.Write, AmountRow.ReadGrace,
         (state, grace) => state.With(running => running with { Graces = running.Graces.SetItem(grace.Key, grace.Value) }),
         (state, grace) => state.With(running => running with { Graces = running.Graces.Remove(grace.Key) }));
 
-    public static readonly Table<LeftHome> LeftHomes = Held(
-        "left_homes", home => home.Instance.ToString(), LeftHomeRow.Write, LeftHomeRow.Read,
-        (state, home) => state.With(running => running with { LeftHomes = running.LeftHomes.SetItem(home.Instance, home) }),
-        (state, home) => state.With(running => running with { LeftHomes = running.LeftHomes.Remove(home.Instance) }));
+    public static readonly Table<OrphanedHome> OrphanedHomes = InMemory(
+        "left_homes", home => home.Instance.ToString(), OrphanedHomeRow.Write, OrphanedHomeRow.Read,
+        (state, home) => state.With(running => running with { OrphanedHomes = running.OrphanedHomes.SetItem(home.Instance, home) }),
+        (state, home) => state.With(running => running with { OrphanedHomes = running.OrphanedHomes.Remove(home.Instance) }));
 
-    public static readonly Table<ComponentVersion> ComponentVersions = Held(
+    public static readonly Table<ComponentVersion> ComponentVersions = InMemory(
         "component_versions", item => SpecRow.Key(item.Component, item.Version), ComponentVersionRow.Write, ComponentVersionRow.Read,
         (state, item) => state.With(running => running with { Versions = running.Versions.Put(item) }),
         (state, item) => state.With(running => running with { Versions = running.Versions.Remove(item) }));
 
-    public static readonly Table<Job> Jobs = Held(
+    public static readonly Table<Job> Jobs = InMemory(
         "jobs", job => JobRow.Key(job.Id), JobRow.Write, JobRow.Read,
         (state, job) => state with { Jobs = state.Jobs.SetItem(job.Id, job) },
         (state, job) => state with { Jobs = state.Jobs.Remove(job.Id) });
 
-    public static readonly Table<MachineSource> MachineSources = Held(
+    public static readonly Table<MachineSource> MachineSources = InMemory(
         "machine_sources", source => source.Name, MachineSourceRow.Write, MachineSourceRow.Read,
         (state, source) => state with { Sources = state.Sources.SetItem(source.Name, source) },
         (state, source) => state with { Sources = state.Sources.Remove(source.Name) });
 
     public static readonly Table Users = OnDisk("users");
 
-    public static readonly Table<KeyValuePair<InstanceId, long>> UserCounts = Held(
+    public static readonly Table<KeyValuePair<InstanceId, long>> UserCounts = InMemory(
         "user_counts", count => count.Key.ToString(), AmountRow.Write, AmountRow.ReadUsers,
         (state, count) => state with { UserCounts = state.UserCounts.SetItem(count.Key, count.Value) },
         (state, count) => state with { UserCounts = state.UserCounts.Remove(count.Key) });
 
-    public static readonly Table<KeyValuePair<string, long>> Backups = Held(
+    public static readonly Table<KeyValuePair<string, long>> Backups = InMemory(
         "backups", backup => backup.Key, AmountRow.Write, AmountRow.ReadBackup,
         (state, backup) => state with { Backups = state.Backups.SetItem(backup.Key, backup.Value) },
         (state, backup) => state with { Backups = state.Backups.Remove(backup.Key) });
 
-    public static readonly Table<UserReplica> UserReplicas = Held(
+    public static readonly Table<UserReplica> UserReplicas = InMemory(
         "user_replicas", replica => replica.Id, UserReplicaRow.Write, UserReplicaRow.Read,
         (state, replica) => state with { UserReplicas = state.UserReplicas.Put(replica) },
         (state, replica) => state with { UserReplicas = state.UserReplicas.Remove(replica) });
 
-    public static readonly Table FormerUsers = OnDisk("former_users");
+    public static readonly Table UserTombstones = OnDisk("former_users");
 
-    public static readonly Table<Told> Told = Held(
-        "told", told => told.Receiver, ToldRow.Write, ToldRow.Read,
-        (state, told) => state with { Told = state.Told.SetItem(told.Receiver, told) },
-        (state, told) => state with { Told = state.Told.Remove(told.Receiver) });
+    public static readonly Table<NotificationState> Notifications = InMemory(
+        "told", notifications => notifications.Receiver, NotificationStateRow.Write, NotificationStateRow.Read,
+        (state, notifications) => state with { Notifications = state.Notifications.SetItem(notifications.Receiver, notifications) },
+        (state, notifications) => state with { Notifications = state.Notifications.Remove(notifications.Receiver) });
 
     /// <summary>All tables, in the order in which they are written and are created in a new database.</summary>
-    public static IReadOnlyList<Table> All => Known;
+    public static IReadOnlyList<Table> All => Registered;
 
-    private static Table OnDisk(string name) => Add(new Table(Known.Count, name));
+    private static Table OnDisk(string name) => Add(new Table(Registered.Count, name));
 
-    private static Table<T> Held<T>(
+    private static Table<T> InMemory<T>(
         string name, Func<T, string> key, Func<T, byte[]> write, Func<string, string, T> read, Func<ClusterState, T, ClusterState> put, Func<ClusterState, T, ClusterState> remove) =>
-        Add(new Table<T>(Known.Count, name, key, write, read, put, remove));
+        Add(new Table<T>(Registered.Count, name, key, write, read, put, remove));
 
     private static T Add<T>(T table)
         where T : Table
     {
-        Known.Add(table);
+        Registered.Add(table);
         return table;
     }
 

@@ -29,7 +29,7 @@ public static class TokenRow
     {
         Id = row.Text("id"),
         Hash = row.Bytes("hash"),
-        Role = Words.TryParseRole(row.Text("role"), out var role) ? role : throw new FormatException("no such role"),
+        Role = EnumNames.TryParseRole(row.Text("role"), out var role) ? role : throw new FormatException("no such role"),
         ExpiresMs = row.Number("expires_ms"),
         CreatedBy = row.Actor("created_by"),
         Created = row.Index("created"),

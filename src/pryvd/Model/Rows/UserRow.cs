@@ -16,13 +16,13 @@ public static class UserRow
         .Number("home", user.Home)
         .Number("changed", user.Changed.Value)
         .OptionalText("name", user.Name == user.Key ? "" : user.Name)
-        .OptionalText("given", user.GivenAt)
+        .OptionalText("given", user.StoredCreatedAt)
         .Close();
 
     public static User Read(string key, string json) => RowReader.Read(key, json, row =>
     {
         var slash = key.IndexOf('/');
-        var (name, given) = (row.OptionalText("name"), row.OptionalText("given"));
-        return new User(key[..slash], key[(slash + 1)..], name.Length > 0 ? name : key[(slash + 1)..], row.Int("home"), row.Index("changed")) { GivenAt = given.Length > 0 ? given : null };
+        var (name, assignedAt) = (row.OptionalText("name"), row.OptionalText("given"));
+        return new User(key[..slash], key[(slash + 1)..], name.Length > 0 ? name : key[(slash + 1)..], row.Int("home"), row.Index("changed")) { StoredCreatedAt = assignedAt.Length > 0 ? assignedAt : null };
     });
 }

@@ -7,15 +7,15 @@ namespace Pryvd.Model.Rows;
 public static class VarRow
 {
     /// <summary>Returns the same text as <see cref="VarName.ToString"/>, without allocating.</summary>
-    public static ReadOnlySpan<char> Key(VarName name, Span<char> room) =>
-        RowKey.Write(room, $"{name.Scope.Prefix}{name.Scope.Name}:{name.Key}");
+    public static ReadOnlySpan<char> Key(VarName name, Span<char> buffer) =>
+        RowKey.Write(buffer, $"{name.Scope.Prefix}{name.Scope.Name}:{name.Key}");
 
     /// <summary>
     /// The version comes first, so that the newest rows of variables with similar change rates are adjacent in the index. With
     /// the name first, each write touched a separate index page, which made up a quarter of all writes.
     /// </summary>
-    public static ReadOnlySpan<char> HistoryKey(VarName name, long version, Span<char> room) =>
-        RowKey.Write(room, $"{version}:{name.Scope.Prefix}{name.Scope.Name}:{name.Key}");
+    public static ReadOnlySpan<char> HistoryKey(VarName name, long version, Span<char> buffer) =>
+        RowKey.Write(buffer, $"{version}:{name.Scope.Prefix}{name.Scope.Name}:{name.Key}");
 
     /// <summary>The returned bytes are valid until the scratch writer is reused.</summary>
     public static ReadOnlySpan<byte> Write(ExtraVar item, CanonicalJson scratch) => scratch.Clear()

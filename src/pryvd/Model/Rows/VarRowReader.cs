@@ -32,20 +32,20 @@ public sealed class VarRowReader
     private ExtraVar Read(VarName name, ReadOnlySpan<byte> row)
     {
         var reader = new Utf8JsonReader(row);
-        Take(ref reader, JsonTokenType.StartObject);
+        Expect(ref reader, JsonTokenType.StartObject);
         var item = new ExtraVar
         {
             Name = name,
-            Deleted = TryTake(ref reader, "deleted"u8),
-            Sealed = TryTake(ref reader, "sealed"u8) ? ByteString.CopyFrom(reader.GetBytesFromBase64()) : ByteString.Empty,
-            Value = TryTake(ref reader, "json"u8) ? ReadValue(ref reader, row) : default,
+            Deleted = TryReadField(ref reader, "deleted"u8),
+            Sealed = TryReadField(ref reader, "sealed"u8) ? ByteString.CopyFrom(reader.GetBytesFromBase64()) : ByteString.Empty,
+            Value = TryReadField(ref reader, "json"u8) ? ReadValue(ref reader, row) : default,
             Version = Next(ref reader, "version"u8).GetInt64(),
             OldestVersion = Next(ref reader, "oldest_version"u8).GetInt64(),
             Index = new LogIndex(Next(ref reader, "index"u8).GetInt64()),
             TimeMs = Next(ref reader, "time_ms"u8).GetInt64(),
             Actor = ReadActor(ref reader),
         };
-        Take(ref reader, JsonTokenType.EndObject);
+        Expect(ref reader, JsonTokenType.EndObject);
         return reader.Read() ? throw new FormatException("unexpected data after the end of the row") : item;
     }
 
@@ -73,10 +73,10 @@ public sealed class VarRowReader
     /// <summary>
     /// Advances to the value of an optional field. If another field comes next, returns false and leaves the reader unchanged.
     /// </summary>
-    private static bool TryTake(ref Utf8JsonReader reader, ReadOnlySpan<byte> name)
+    private static bool TryReadField(ref Utf8JsonReader reader, ReadOnlySpan<byte> name)
     {
         var before = reader;
-        Take(ref reader, JsonTokenType.PropertyName);
+        Expect(ref reader, JsonTokenType.PropertyName);
         if (reader.ValueTextEquals(name))
         {
             return reader.Read();
@@ -91,7 +91,7 @@ public sealed class VarRowReader
         Next(ref reader, "actor"u8);
         var node = Text(ref reader, "node"u8);
         var actor = new Actor(node, Next(ref reader, "uid"u8).GetInt32(), Next(ref reader, "pid"u8).GetInt32());
-        Take(ref reader, JsonTokenType.EndObject);
+        Expect(ref reader, JsonTokenType.EndObject);
         return _actor = actor == _actor ? _actor : actor;
     }
 
@@ -100,7 +100,7 @@ public sealed class VarRowReader
 
     private static ref Utf8JsonReader Next(ref Utf8JsonReader reader, ReadOnlySpan<byte> name)
     {
-        Take(ref reader, JsonTokenType.PropertyName);
+        Expect(ref reader, JsonTokenType.PropertyName);
         if (!reader.ValueTextEquals(name))
         {
             throw new FormatException($"expected the field {Encoding.UTF8.GetString(name)}");
@@ -110,7 +110,7 @@ public sealed class VarRowReader
         return ref reader;
     }
 
-    private static void Take(ref Utf8JsonReader reader, JsonTokenType expected)
+    private static void Expect(ref Utf8JsonReader reader, JsonTokenType expected)
     {
         if (!reader.Read() || reader.TokenType != expected)
         {

@@ -16,11 +16,11 @@ public sealed record User(string Component, string Key, string Name, int Home, L
     public InstanceId Instance => new(Component, Home);
 
     /// <summary>
-    /// Log position at which the name was given to this user, in the format of <see cref="FormerUser.Left"/>. An earlier user
+    /// Log position at which the name was given to this user, in the format of <see cref="UserTombstone.RemovedAt"/>. An earlier user
     /// with the same name is a different user.
     /// </summary>
-    public string Given => GivenAt ?? FormerUserRow.Position(Epoch.First, Changed);
+    public string CreatedAt => StoredCreatedAt ?? UserTombstoneRow.Position(Epoch.First, Changed);
 
     /// <summary>The creation position, or null if it is entry <see cref="Changed"/> of the first epoch.</summary>
-    public string? GivenAt { get; init; }
+    public string? StoredCreatedAt { get; init; }
 }

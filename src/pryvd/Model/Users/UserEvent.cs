@@ -29,25 +29,25 @@ public static class UserEvent
         RowReader.Read("event", json, row => (row.Instance(), row.Texts("users")));
 
     /// <summary>Splits names into batches that each fit into one event.</summary>
-    public static IEnumerable<IReadOnlyList<string>> Fitting(IReadOnlyList<string> names)
+    public static IEnumerable<IReadOnlyList<string>> SplitIntoBatches(IReadOnlyList<string> names)
     {
-        var some = new List<string>();
+        var batch = new List<string>();
         var length = 0;
         foreach (var name in names)
         {
-            if (some.Count > 0 && length + name.Length > MaxCharacters)
+            if (batch.Count > 0 && length + name.Length > MaxCharacters)
             {
-                yield return some;
-                (some, length) = ([], 0);
+                yield return batch;
+                (batch, length) = ([], 0);
             }
 
-            some.Add(name);
+            batch.Add(name);
             length += name.Length + 3;
         }
 
-        if (some.Count > 0)
+        if (batch.Count > 0)
         {
-            yield return some;
+            yield return batch;
         }
     }
 }

@@ -14,51 +14,51 @@ public sealed record UserName(string Text, string Key)
     public const int MaxBytes = 254;
 
     /// <summary>The punctuation that a name may contain. None of it allows a path to escape from a folder.</summary>
-    private const string Between = "._-+@'";
+    private const string Punctuation = "._-+@'";
 
     /// <summary>Pairs of a confusable character and the character that it looks like.</summary>
-    private const string Alike =
+    private const string ConfusablePairs =
         "аa еe оo рp сc уy хx іi јj ѕs һh ԁd ԛq ԝw ӏl кk ёë їï αa γy ιi κk νv οo ρp υu χx ςσ օo սu հh ցg զq ıi ɑa ɡg یي کك ھه ۰٠ ۱١ ۲٢ ۳٣ ۷٧ ۸٨ ۹٩";
 
-    private static readonly Dictionary<char, char> LooksLike = Alike.Split(' ').ToDictionary(pair => pair[0], pair => pair[1]);
+    private static readonly Dictionary<char, char> Confusables = ConfusablePairs.Split(' ').ToDictionary(pair => pair[0], pair => pair[1]);
 
-    /// <summary>Returns null if the text is not a valid name, with the reason in <paramref name="problem"/>.</summary>
-    public static UserName? Parse(string text, out string problem)
+    /// <summary>Returns null if the text is not a valid name, with the reason in <paramref name="error"/>.</summary>
+    public static UserName? Parse(string text, out string error)
     {
-        var form = Letters.Form(text.Trim());
-        problem = Problem(text, form);
-        return problem.Length == 0 ? new UserName(form, LookOf(form)) : null;
+        var normalized = NameNormalizer.Normalize(text.Trim());
+        error = Validate(text, normalized);
+        return error.Length == 0 ? new UserName(normalized, Skeleton(normalized)) : null;
     }
 
     /// <summary>Returns the lookup key of a name. The key of a prefix of a name is a prefix of that name's key.</summary>
-    public static string KeyOf(string text) => LookOf(Letters.Form(text));
+    public static string KeyOf(string text) => Skeleton(NameNormalizer.Normalize(text));
 
     /// <summary>
     /// Returns true if a command may record the name. Like all command behaviour, this rule never changes. <see cref="Parse"/>
     /// may become stricter.
     /// </summary>
-    public static bool CanKeep(string text) =>
+    public static bool IsStorable(string text) =>
         text.Length > 0 && Encoding.UTF8.GetByteCount(text) <= MaxBytes && !text.Any(character => character <= ' ' || character is '/' or '"' or '\\' or '\x7f');
 
-    private static string Problem(string text, string form)
+    private static string Validate(string text, string normalized)
     {
         var shown = Clip.To(text, 64);
-        if (form.Length == 0 || Encoding.UTF8.GetByteCount(form) > MaxBytes)
+        if (normalized.Length == 0 || Encoding.UTF8.GetByteCount(normalized) > MaxBytes)
         {
-            return form.Length == 0 ? "the user name is empty" : $"the name '{shown}...' is longer than {MaxBytes} bytes, the maximum length of an e-mail address";
+            return normalized.Length == 0 ? "the user name is empty" : $"the name '{shown}...' is longer than {MaxBytes} bytes, the maximum length of an e-mail address";
         }
 
-        foreach (var rune in form.EnumerateRunes())
+        foreach (var rune in normalized.EnumerateRunes())
         {
-            if (!Letters.IsOne(rune) && !(rune.IsAscii && Between.Contains((char)rune.Value)))
+            if (!NameNormalizer.IsAllowed(rune) && !(rune.IsAscii && Punctuation.Contains((char)rune.Value)))
             {
-                return $"'{shown}' is not a valid user name: it may contain letters and digits of any language and {Between}, but not '{rune}' (U+{rune.Value:X4})";
+                return $"'{shown}' is not a valid user name: it may contain letters and digits of any language and {Punctuation}, but not '{rune}' (U+{rune.Value:X4})";
             }
         }
 
-        var first = form.EnumerateRunes().First();
-        return Letters.IsOne(first) && !Letters.IsMark(first) ? "" : $"'{shown}' is not a valid user name: it must begin with a letter or a digit";
+        var first = normalized.EnumerateRunes().First();
+        return NameNormalizer.IsAllowed(first) && !NameNormalizer.IsMark(first) ? "" : $"'{shown}' is not a valid user name: it must begin with a letter or a digit";
     }
 
-    private static string LookOf(string form) => Ascii.IsValid(form) ? form : string.Concat(form.Select(character => LooksLike.GetValueOrDefault(character, character)));
+    private static string Skeleton(string normalized) => Ascii.IsValid(normalized) ? normalized : string.Concat(normalized.Select(character => Confusables.GetValueOrDefault(character, character)));
 }

@@ -21,19 +21,19 @@ public sealed record UserReplicaTable
     /// <summary>All replicas, sorted by id.</summary>
     public IEnumerable<UserReplica> All => ByUser.Values.SelectMany(replicas => replicas).OrderBy(replica => replica.Id, StringComparer.Ordinal);
 
-    public ImmutableList<UserReplica> Of(string component, string key) => ByUser.GetValueOrDefault((component, key), []);
+    public ImmutableList<UserReplica> ForUser(string component, string key) => ByUser.GetValueOrDefault((component, key), []);
 
-    public UserReplica? Find(string component, string key, int to) => Of(component, key).Find(replica => replica.To == to);
+    public UserReplica? Find(string component, string key, int to) => ForUser(component, key).Find(replica => replica.To == to);
 
     public UserReplicaTable Put(UserReplica replica) => Remove(replica).With(replica, replicas => replicas.Add(replica), 1);
 
     public UserReplicaTable Remove(UserReplica replica) =>
         Find(replica.Component, replica.Key, replica.To) is { } old ? With(replica, replicas => replicas.Remove(old), -1) : this;
 
-    private UserReplicaTable With(UserReplica replica, Func<ImmutableList<UserReplica>, ImmutableList<UserReplica>> change, int more)
+    private UserReplicaTable With(UserReplica replica, Func<ImmutableList<UserReplica>, ImmutableList<UserReplica>> change, int countDelta)
     {
-        var (user, replicas) = ((replica.Component, replica.Key), change(Of(replica.Component, replica.Key)));
-        return new UserReplicaTable { ByUser = replicas.IsEmpty ? ByUser.Remove(user) : ByUser.SetItem(user, replicas), Count = Count + more };
+        var (user, replicas) = ((replica.Component, replica.Key), change(ForUser(replica.Component, replica.Key)));
+        return new UserReplicaTable { ByUser = replicas.IsEmpty ? ByUser.Remove(user) : ByUser.SetItem(user, replicas), Count = Count + countDelta };
     }
 }
 

@@ -12,9 +12,9 @@ namespace Pryvd.Notify.Sending;
 /// <summary>The leader's handlers for listing and testing receivers and for setting silences.</summary>
 internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunCommand run)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly Receivers _receivers = new(host, leader);
+    private readonly ReceiverLoader _receivers = new(host, leader);
 
     public void Register()
     {
@@ -29,10 +29,10 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         var reply = new ListReceiversReply();
         foreach (var item in ReceiverSetting.In(state.Vars))
         {
-            var (setting, problem) = await _receivers.TryOpenAsync(item, cancel);
+            var (setting, error) = await _receivers.TryOpenAsync(item, cancel);
             var name = item.Name.Key[ReceiverSetting.Prefix.Length..];
-            var told = state.Told.GetValueOrDefault(name) ?? Told.Nothing(name);
-            var receiver = new Receiver { Name = name, Open = told.Open.Count, SentMs = told.SentMs, Problem = problem.Length > 0 ? problem : told.Problem };
+            var notifications = state.Notifications.GetValueOrDefault(name) ?? NotificationState.Initial(name);
+            var receiver = new Receiver { Name = name, Open = notifications.Open.Count, SentMs = notifications.SentMs, Problem = error.Length > 0 ? error : notifications.Error };
             reply.Receivers.Add(setting is null ? receiver : With(receiver, setting));
         }
 
@@ -41,7 +41,7 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
 
     private static Receiver With(Receiver receiver, ReceiverSetting setting)
     {
-        (receiver.Form, receiver.To) = (setting.Form.ToString().ToLowerInvariant(), Shown(setting));
+        (receiver.Form, receiver.To) = (setting.Type.ToString().ToLowerInvariant(), DisplayAddress(setting));
         receiver.Components.Add(setting.Components);
         receiver.Groups.Add(setting.Groups);
         receiver.Kinds.Add(setting.Kinds);
@@ -54,16 +54,16 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         var state = session.Store.Read().State;
         var item = ReceiverSetting.In(state.Vars).FirstOrDefault(item => item.Name.Key == ReceiverSetting.Prefix + name)
             ?? throw Errors.NotFound($"There is no receiver '{Model.Clip.To(name, Model.Names.MaxName)}'; 'pryvd notify list' shows those that exist.");
-        using var sender = new Sender(run);
+        using var sender = new NotificationSender(run);
         var (setting, cluster) = (await _receivers.OpenAsync(item, cancel), session.Identity.Cluster.ClusterName);
-        var answer = setting.Form switch
+        var answer = setting.Type switch
         {
-            ReceiverForm.Alive => await sender.CallAsync(setting, Patience, cancel),
-            ReceiverForm.Alertmanager => await sender.AlertAsync(
-                setting, cluster, [new Notice(AlertCode.Test, $"receiver/{name}", "This is a test.")], _ => TimeSpan.Zero, DateTimeOffset.UtcNow, Patience, cancel),
-            _ => await sender.SendAsync(setting, Letter.Test(cluster, session.NodeName), session.NodeName, Patience, cancel),
+            ReceiverType.Alive => await sender.PingAsync(setting, TestTimeout, cancel),
+            ReceiverType.Alertmanager => await sender.AlertAsync(
+                setting, cluster, [new Notice(AlertCode.Test, $"receiver/{name}", "This is a test.")], _ => TimeSpan.Zero, DateTimeOffset.UtcNow, TestTimeout, cancel),
+            _ => await sender.SendAsync(setting, Notification.Test(cluster, session.NodeName), session.NodeName, TestTimeout, cancel),
         };
-        return new TestReceiverReply { Delivered = answer.IsDone, Answer = answer.Text, Node = session.NodeName };
+        return new TestReceiverReply { Delivered = answer.IsDelivered, Answer = answer.Text, Node = session.NodeName };
     }
 
     /// <summary>Uses the cluster time, because the client's clock may be wrong.</summary>
@@ -71,15 +71,15 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
     {
         var session = host.RequireSession();
         var (state, nowMs) = (session.Store.Read().State, session.Time.NowMs);
-        if (request.ForMs < 0 || request.ForMs > Silence.Longest.TotalMilliseconds || request.Names.Count > Silence.MostNames)
+        if (request.ForMs < 0 || request.ForMs > Silence.MaxDuration.TotalMilliseconds || request.Names.Count > Silence.MaxNames)
         {
-            throw Errors.Invalid($"A silence is limited to {Silence.Longest.TotalDays} days and {Silence.MostNames} names.");
+            throw Errors.Invalid($"A silence is limited to {Silence.MaxDuration.TotalDays} days and {Silence.MaxNames} names.");
         }
 
-        var silences = Silence.Of(state.Vars, nowMs);
-        if (request.Names.FirstOrDefault(name => !Silence.Knows(state, name) && !silences.ContainsKey(name)) is { } unknown)
+        var silences = Silence.Read(state.Vars, nowMs);
+        if (request.Names.FirstOrDefault(name => !Silence.IsKnownName(state, name) && !silences.ContainsKey(name)) is { } unknown)
         {
-            throw Errors.NotFound($"There is no component, node or kind of notices '{Model.Clip.To(unknown, Model.Names.MaxName)}'; kinds are {string.Join(", ", NoticeKinds.Words)}.");
+            throw Errors.NotFound($"There is no component, node or kind of notices '{Model.Clip.To(unknown, Model.Names.MaxName)}'; kinds are {string.Join(", ", NoticeKinds.AllNames)}.");
         }
 
         var untilMs = request.ForMs == 0 ? 0 : nowMs + request.ForMs;
@@ -99,12 +99,12 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         }
 
         var envelope = RequestIds.Envelope("", caller, "messages");
-        envelope.SetVars = new SetVars { Writes = { new VarWrite { Scope = "cluster", Key = Silence.Key, Json = ByteString.CopyFromUtf8(Silence.Text(silences)) } } };
+        envelope.SetVars = new SetVars { Writes = { new VarWrite { Scope = "cluster", Key = Silence.Key, Json = ByteString.CopyFromUtf8(Silence.ToJson(silences)) } } };
         await LeaderCalls.ProposeAsync(session, envelope);
         return new SetSilenceReply { UntilMs = Math.Max(untilMs, silences.GetValueOrDefault(Silence.Everything)) };
     }
 
     /// <summary>Returns the destination without the secret parts of a URL, which would let others post to it.</summary>
-    private static string Shown(ReceiverSetting setting) =>
-        setting.Form is ReceiverForm.Mail or ReceiverForm.Command ? setting.To : new Uri(setting.To).GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
+    private static string DisplayAddress(ReceiverSetting setting) =>
+        setting.Type is ReceiverType.Mail or ReceiverType.Command ? setting.To : new Uri(setting.To).GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 }

@@ -19,46 +19,46 @@ public static class BackupJob
 
     private const string Name = "backup";
 
-    /// <summary>Key of the space-separated subject names. Those before index <see cref="At"/> are done.</summary>
-    private const string What = "what";
-    private const string At = "at";
-    private const string Failed = "failed";
-    private const string Torn = "torn";
+    /// <summary>Key of the space-separated subject names. Those before index <see cref="DoneCountKey"/> are done.</summary>
+    private const string NamesKey = "what";
+    private const string DoneCountKey = "at";
+    private const string FailedKey = "failed";
+    private const string InconsistentKey = "torn";
 
-    /// <summary>One character for each name that is done. Unlike the reasons in <see cref="Failed"/> and <see cref="Torn"/>, it is never cut.</summary>
+    /// <summary>One character for each name that is done. Unlike the reasons in <see cref="FailedKey"/> and <see cref="InconsistentKey"/>, it is never cut.</summary>
     private const string Results = "results";
     private const char SavedResult = 's';
     private const char TornResult = 't';
     private const char FailedResult = 'f';
     private const string ReasonNotKept = "the job kept no reason, because too many backups had problems; 'pryvd backup create' retries it";
-    private const int MostFailures = 2_000;
+    private const int MaxFailuresLength = 2_000;
 
     /// <summary>If a node is unresponsive for longer, its data is skipped until the next backup.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>A node that has started a backup gets longer to return, because its work then continues.</summary>
-    private static readonly TimeSpan LongPatience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan DeadNodeTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>How long to wait when other jobs have locked all remaining subjects.</summary>
-    private static readonly TimeSpan BusyPatience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan BusyTimeout = TimeSpan.FromMinutes(10);
 
     /// <summary>Added to the time that an instance is allowed for stopping.</summary>
     private static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(15);
 
-    public static readonly JobKind Kind = new(Name, [new("save", Save, WorkStep.End), new("tidy", Tidy, WorkStep.End)]);
+    public static readonly JobKind Kind = new(Name, [new("save", Save, WorkStep.End), new("tidy", Prune, WorkStep.End)]);
 
     /// <summary>Creates a backup job.</summary>
     /// <param name="names">Instances, <see cref="UserEvent.SubjectOf">users</see> and <see cref="Cluster"/>.</param>
-    public static Job Of(ClusterState state, IEnumerable<string> names)
+    public static Job Create(ClusterState state, IEnumerable<string> names)
     {
-        var order = names.OrderBy(name => JobOn(state, name) is not null).ToList();
+        var ordered = names.OrderBy(name => JobOn(state, name) is not null).ToList();
         return new Job
         {
             Kind = Name,
-            Subjects = [SubjectOf(order[0])],
+            Subjects = [SubjectOf(ordered[0])],
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
-        }.With(What, string.Join(' ', order));
+        }.With(NamesKey, string.Join(' ', ordered));
     }
 
     /// <summary>
@@ -66,7 +66,7 @@ public static class BackupJob
     /// file, named by its first copy.
     /// </summary>
     public static IEnumerable<string> Everything(ClusterState state) => state.Running.Assignments.All
-        .Where(held => held is { Spec: { KeepsData: true, Backup: true }, HomeMade: true } && !IsOver(state, held)).Select(held => held.Instance.First.ToString()).Distinct(StringComparer.Ordinal).Prepend(Cluster);
+        .Where(assignment => assignment is { Spec: { KeepsData: true, Backup: true }, HomeMade: true } && !IsFinishedAndRemoved(state, assignment)).Select(assignment => assignment.Instance.First.ToString()).Distinct(StringComparer.Ordinal).Prepend(Cluster);
 
     /// <summary>The instances in <see cref="Everything"/>.</summary>
     public static IEnumerable<InstanceId> Scheduled(ClusterState state) =>
@@ -80,18 +80,18 @@ public static class BackupJob
         .Except(Scheduled(state));
 
     /// <summary>A finished run-once instance on a removed node has left nothing that needs a backup.</summary>
-    private static bool IsOver(ClusterState state, Assignment held) => state.Nodes.Find(held.Node) is null or { IsGone: true } && RunOnce.IsDone(held, state.Running.StatusOf(held));
+    private static bool IsFinishedAndRemoved(ClusterState state, Assignment assignment) => state.Nodes.Find(assignment.Node) is null or { IsRemoved: true } && RunOnce.IsDone(assignment, state.Running.StatusOf(assignment));
 
     /// <summary>
     /// Returns the subjects for a scheduled backup, least recently backed up first. Returns none while another backup is running.
     /// </summary>
-    /// <param name="most">Maximum number of subjects.</param>
-    public static IReadOnlyList<string> Next(ClusterState state, int most) => state.Jobs.Values.Any(job => job.IsOpen && job.Kind == Name) ? []
-        : [.. Everything(state).OrderBy(name => state.Backups.GetValueOrDefault(name)).Take(most)];
+    /// <param name="max">Maximum number of subjects.</param>
+    public static IReadOnlyList<string> Next(ClusterState state, int max) => state.Jobs.Values.Any(job => job.IsOpen && job.Kind == Name) ? []
+        : [.. Everything(state).OrderBy(name => state.Backups.GetValueOrDefault(name)).Take(max)];
 
     /// <summary>Returns the assignment from which an instance is backed up. Among replicas, the primary is preferred.</summary>
-    public static Assignment? HeldBy(ClusterState state, InstanceId instance) =>
-        state.Running.Assignments.Of(instance.Component).Where(held => held.Instance.First == instance.First).OrderBy(held => held.Role == InstanceRole.Follower).FirstOrDefault();
+    public static Assignment? SourceAssignment(ClusterState state, InstanceId instance) =>
+        state.Running.Assignments.ForComponent(instance.Component).Where(assignment => assignment.Instance.First == instance.First).OrderBy(assignment => assignment.Role == InstanceRole.Follower).FirstOrDefault();
 
     private static string SubjectOf(string name) => InstanceId.TryParse(name, out var instance) ? JobRules.SubjectOf(instance) : name;
 
@@ -100,34 +100,34 @@ public static class BackupJob
 
     private static StepResult Save(Job job, StepInput input)
     {
-        var names = job[What].Split(' ');
-        var at = DoneOf(job);
+        var names = job[NamesKey].Split(' ');
+        var at = DoneCount(job);
         if (at >= names.Length)
         {
             return StepResult.Done();
         }
 
-        return job.Work is { } work ? Look(job, input, at, names[at], work) : Begin(job, input, at, names);
+        return job.Work is { } work ? CheckProgress(job, input, at, names[at], work) : StartNext(job, input, at, names);
     }
 
-    private static StepResult Begin(Job job, StepInput input, int at, string[] names)
+    private static StepResult StartNext(Job job, StepInput input, int at, string[] names)
     {
         if (names.Skip(at).FirstOrDefault(item => JobOn(input.State, item, job.Id) is null) is not { } name)
         {
             var other = JobOn(input.State, names[at], job.Id)!;
-            return input.Waited > BusyPatience ? Skip(job, at, names[at], $"job {other.Id} ({other.Kind}) is working on it")
-                : StepResult.Wait($"waiting for job {other.Id} ({other.Kind}), which is working on {Shown(names[at])}");
+            return input.Waited > BusyTimeout ? Skip(job, at, names[at], $"job {other.Id} ({other.Kind}) is working on it")
+                : StepResult.Wait($"waiting for job {other.Id} ({other.Kind}), which is working on {DisplayName(names[at])}");
         }
 
-        var turn = name == names[at] ? job : job.With(What, string.Join(' ', [.. names.Take(at), name, .. names.Skip(at).Where(item => item != name)]));
-        if (NodeOf(input, name) is not { } node || IsAway(input, node))
+        var reordered = name == names[at] ? job : job.With(NamesKey, string.Join(' ', [.. names.Take(at), name, .. names.Skip(at).Where(item => item != name)]));
+        if (NodeOf(input, name) is not { } node || IsDeadOrRemoved(input, node))
         {
-            return Skip(turn, at, name, "it is not on any running node");
+            return Skip(reordered, at, name, "it is not on any running node");
         }
 
-        if (Elsewhere(input.State, name, node) is { } elsewhere)
+        if (ResidencyViolation(input.State, name, node) is { } violation)
         {
-            return Skip(turn, at, name, elsewhere);
+            return Skip(reordered, at, name, violation);
         }
 
         if (IsStopping(input, name))
@@ -136,27 +136,27 @@ public static class BackupJob
         }
 
         var task = new JobWork { Node = node, Action = UserOf(name) is null ? JobWork.Save : JobWork.UserSave, Command = name };
-        if (input.Hears(node))
+        if (input.IsResponsive(node))
         {
-            return StepResult.Wait($"saving {Shown(name)} on {NameOf(input, node)}") with { Job = turn with { Subjects = [SubjectOf(name)], Work = task } };
+            return StepResult.Wait($"saving {DisplayName(name)} on {NameOf(input, node)}") with { Job = reordered with { Subjects = [SubjectOf(name)], Work = task } };
         }
 
-        if (input.Waited > Patience)
+        if (input.Waited > UnresponsiveTimeout)
         {
-            return Skip(turn, at, name, $"{NameOf(input, node)} is not responding");
+            return Skip(reordered, at, name, $"{NameOf(input, node)} is not responding");
         }
 
-        return StepResult.Wait($"waiting for a response from {NameOf(input, node)}, which has {Shown(name)}");
+        return StepResult.Wait($"waiting for a response from {NameOf(input, node)}, which has {DisplayName(name)}");
     }
 
     /// <summary>Checks data residency. The location of a repository is known only if it is a folder on a node.</summary>
     /// <returns>Why the data must not go to the repository, or null if it may.</returns>
-    private static string? Elsewhere(ClusterState state, string name, NodeId home)
+    private static string? ResidencyViolation(ClusterState state, string name, NodeId home)
     {
         var component = UserOf(name)?.Component ?? (InstanceId.TryParse(name, out var instance) ? instance.Component : "");
-        return Stays.KeyOf(state, component) is { Length: > 0 } key && BackupSettings.NodeOf(BackupSettings.Of(state.Vars).To) is { } place && state.Nodes.FindLiving(place) is { } node
-            && state.Nodes.Find(home) is { } own && Stays.TagOf(own, key) is var there && there != Stays.TagOf(node, key)
-            ? $"its data must stay in its {key} ('stays_in' of {component}), but the backup repository is on {place}, which is outside it" : null;
+        return DataResidency.KeyOf(state, component) is { Length: > 0 } key && BackupSettings.NodeOf(BackupSettings.From(state.Vars).To) is { } repositoryNode && state.Nodes.FindActive(repositoryNode) is { } node
+            && state.Nodes.Find(home) is { } homeNode && DataResidency.TagOf(homeNode, key) is var homeTag && homeTag != DataResidency.TagOf(node, key)
+            ? $"its data must stay in its {key} ('stays_in' of {component}), but the backup repository is on {repositoryNode}, which is outside it" : null;
     }
 
     /// <summary>
@@ -164,27 +164,27 @@ public static class BackupJob
     /// and it may write until it has exited.
     /// </summary>
     private static bool IsStopping(StepInput input, string name) =>
-        InstanceId.TryParse(name, out var instance) && HeldBy(input.State, instance) is { } held && (!held.Wanted || input.State.Running.Components[instance.Component].Stopped) && !input.HasStopped(held)
-        && input.Waited < TimeSpan.FromMilliseconds(held.Spec.LongestStopMs) + StopMargin;
+        InstanceId.TryParse(name, out var instance) && SourceAssignment(input.State, instance) is { } assignment && (!assignment.Wanted || input.State.Running.Components[instance.Component].Stopped) && !input.HasStopped(assignment)
+        && input.Waited < TimeSpan.FromMilliseconds(assignment.Spec.MaxStopMs) + StopMargin;
 
     /// <summary>
     /// A backup of the cluster state contains the job that took it. A cluster restored from that backup has a new epoch and must
     /// not continue the job.
     /// </summary>
-    private static StepResult Look(Job job, StepInput input, int at, string name, JobWork work) =>
-        !work.Id.StartsWith($"{input.State.Cluster?.Epoch}-", StringComparison.Ordinal) ? new StepResult(StepTurn.Fail, "the cluster has entered a new epoch since the job started") : input.ResultOf(work) switch
+    private static StepResult CheckProgress(Job job, StepInput input, int at, string name, JobWork work) =>
+        !work.Id.StartsWith($"{input.State.Cluster?.Epoch}-", StringComparison.Ordinal) ? new StepResult(StepOutcome.Fail, "the cluster has entered a new epoch since the job started") : input.ResultOf(work) switch
         {
-            { State: WorkState.Done } result => Next(Noted(job, name, result.Detail), at, IsTorn(result) ? TornResult : SavedResult, $"saved {Shown(name)}: {result.Detail}") with { Saved = UserOf(name) is null ? [name] : [] },
+            { State: WorkState.Done } result => Next(RecordInconsistency(job, name, result.Detail), at, IsTorn(result) ? TornResult : SavedResult, $"saved {DisplayName(name)}: {result.Detail}") with { Saved = UserOf(name) is null ? [name] : [] },
             { State: WorkState.Failed or WorkState.Lost } result => Skip(job, at, name, result.Detail),
-            _ when IsAway(input, work.Node) && input.Waited > LongPatience => Skip(job, at, name, $"{NameOf(input, work.Node)} is dead"),
-            _ => StepResult.Wait($"saving {Shown(name)} on {NameOf(input, work.Node)}"),
+            _ when IsDeadOrRemoved(input, work.Node) && input.Waited > DeadNodeTimeout => Skip(job, at, name, $"{NameOf(input, work.Node)} is dead"),
+            _ => StepResult.Wait($"saving {DisplayName(name)} on {NameOf(input, work.Node)}"),
         };
 
     /// <summary>Old backups do no harm, so a failure to delete them does not fail the job.</summary>
-    private static StepResult Tidy(Job job, StepInput input)
+    private static StepResult Prune(Job job, StepInput input)
     {
         var result = job.Work is { } work ? input.ResultOf(work) : null;
-        if (BackupSettings.Of(input.State.Vars).Keep.Length == 0 || result is { State: not WorkState.Running } || (job.Work is { } given && IsAway(input, given.Node)))
+        if (BackupSettings.From(input.State.Vars).Keep.Length == 0 || result is { State: not WorkState.Running } || (job.Work is { } current && IsDeadOrRemoved(input, current.Node)))
         {
             return End(job, result switch
             {
@@ -196,21 +196,21 @@ public static class BackupJob
         }
 
         var doing = StepResult.Wait("deleting old backups");
-        return job.Work is null ? doing with { Job = job with { Work = new JobWork { Node = input.Leader, Action = JobWork.Tidy } } } : doing;
+        return job.Work is null ? doing with { Job = job with { Work = new JobWork { Node = input.Leader, Action = JobWork.Prune } } } : doing;
     }
 
     private static StepResult End(Job job, string more)
     {
-        var (names, failures) = (job[What].Split(' '), Lines(job, Failed));
-        more = $"{string.Concat(Lines(job, Torn).Select(line => $"; {line}"))}{more}";
+        var (names, failures) = (job[NamesKey].Split(' '), Lines(job, FailedKey));
+        more = $"{string.Concat(Lines(job, InconsistentKey).Select(line => $"; {line}"))}{more}";
         var failed = ResultsOf(job).Count(result => result == FailedResult);
         return failed == 0
-            ? new StepResult(StepTurn.End, $"saved {JobText.Names([.. names.Select(Shown)])}{more}")
-            : new StepResult(StepTurn.Fail, $"saved {names.Length - failed} of {names.Length}; not saved: {string.Join("; ", failures)}{more}");
+            ? new StepResult(StepOutcome.End, $"saved {JobMessages.Names([.. names.Select(DisplayName)])}{more}")
+            : new StepResult(StepOutcome.Fail, $"saved {names.Length - failed} of {names.Length}; not saved: {string.Join("; ", failures)}{more}");
     }
 
     /// <summary>Returns a message for each subject whose latest backup is not a consistent point-in-time copy.</summary>
-    public static IEnumerable<string> TornNow(ClusterState state)
+    public static IEnumerable<string> InconsistentBackups(ClusterState state)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
         foreach (var job in state.Jobs.Values.Reverse().Where(job => job.Kind == Name))
@@ -228,14 +228,14 @@ public static class BackupJob
     /// <summary>
     /// Returns the subjects whose latest backup attempt failed, each with the reason. Instances that no longer exist are omitted.
     /// </summary>
-    public static IEnumerable<(string Name, string Why)> FailedNow(ClusterState state)
+    public static IEnumerable<(string Name, string Why)> FailedBackups(ClusterState state)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
         foreach (var job in state.Jobs.Values.Reverse().Where(job => job.Kind == Name))
         {
             foreach (var (name, result) in Finished(job))
             {
-                if (seen.Add(name) && result == FailedResult && (!InstanceId.TryParse(name, out var instance) || HeldBy(state, instance) is not null))
+                if (seen.Add(name) && result == FailedResult && (!InstanceId.TryParse(name, out var instance) || SourceAssignment(state, instance) is not null))
                 {
                     yield return (name, FailureOf(job, name) ?? ReasonNotKept);
                 }
@@ -244,8 +244,8 @@ public static class BackupJob
     }
 
     /// <summary>Records a warning in the job if the result says that the backup may be inconsistent.</summary>
-    private static Job Noted(Job job, string name, string detail) => detail.IndexOf(BackupSettings.Torn, StringComparison.Ordinal) is >= 0 and var at
-        ? job.With(Torn, Clip.To($"{job[Torn]}\n{name} is {detail[at..].ReplaceLineEndings(" ")}".Trim('\n'), MostFailures)) : job;
+    private static Job RecordInconsistency(Job job, string name, string detail) => detail.IndexOf(BackupSettings.Torn, StringComparison.Ordinal) is >= 0 and var at
+        ? job.With(InconsistentKey, Clip.To($"{job[InconsistentKey]}\n{name} is {detail[at..].ReplaceLineEndings(" ")}".Trim('\n'), MaxFailuresLength)) : job;
 
     private static bool IsTorn(WorkResult result) => result.Detail.Contains(BackupSettings.Torn, StringComparison.Ordinal);
 
@@ -253,12 +253,12 @@ public static class BackupJob
     private static string ResultsOf(Job job)
     {
         var recorded = job[Results];
-        if (recorded.Length >= DoneOf(job))
+        if (recorded.Length >= DoneCount(job))
         {
             return recorded;
         }
 
-        var derived = job[What].Split(' ').Take(DoneOf(job)).Skip(recorded.Length).Select(name => name switch
+        var derived = job[NamesKey].Split(' ').Take(DoneCount(job)).Skip(recorded.Length).Select(name => name switch
         {
             _ when FailureOf(job, name) is not null => FailedResult,
             _ when TornLineOf(job, name) is not null => TornResult,
@@ -267,19 +267,19 @@ public static class BackupJob
         return recorded + string.Concat(derived);
     }
 
-    private static IEnumerable<(string Name, char Result)> Finished(Job job) => job[What].Split(' ').Zip(ResultsOf(job));
+    private static IEnumerable<(string Name, char Result)> Finished(Job job) => job[NamesKey].Split(' ').Zip(ResultsOf(job));
 
     private static string? FailureOf(Job job, string name) =>
-        Array.Find(Lines(job, Failed), line => line.StartsWith($"{Shown(name)}: ", StringComparison.Ordinal))?[(Shown(name).Length + 2)..];
+        Array.Find(Lines(job, FailedKey), line => line.StartsWith($"{DisplayName(name)}: ", StringComparison.Ordinal))?[(DisplayName(name).Length + 2)..];
 
     private static string? TornLineOf(Job job, string name) =>
-        Array.Find(Lines(job, Torn), line => line.StartsWith($"{name} ", StringComparison.Ordinal));
+        Array.Find(Lines(job, InconsistentKey), line => line.StartsWith($"{name} ", StringComparison.Ordinal));
 
     private static string[] Lines(Job job, string key) => job[key].Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
-    private static int DoneOf(Job job) => int.TryParse(job[At], NumberStyles.None, CultureInfo.InvariantCulture, out var done) ? done : 0;
+    private static int DoneCount(Job job) => int.TryParse(job[DoneCountKey], NumberStyles.None, CultureInfo.InvariantCulture, out var done) ? done : 0;
 
-    public static string Shown(string name) => name == Cluster ? "the cluster's state" : UserOf(name)?.Key ?? name;
+    public static string DisplayName(string name) => name == Cluster ? "the cluster's state" : UserOf(name)?.Key ?? name;
 
     /// <summary>Returns the component and key of a user subject, or null for any other subject.</summary>
     public static (string Component, string Key)? UserOf(string name) =>
@@ -287,14 +287,14 @@ public static class BackupJob
 
     private static StepResult Next(Job job, int at, char result, string message) => StepResult.Wait(message) with
     {
-        Job = (job with { Work = null, Subjects = [] }).With(Results, ResultsOf(job) + result).With(At, (at + 1).ToString(CultureInfo.InvariantCulture)),
+        Job = (job with { Work = null, Subjects = [] }).With(Results, ResultsOf(job) + result).With(DoneCountKey, (at + 1).ToString(CultureInfo.InvariantCulture)),
     };
 
-    private static StepResult Skip(Job job, int at, string name, string why)
+    private static StepResult Skip(Job job, int at, string name, string reason)
     {
-        var failure = $"{Shown(name)}: {why.ReplaceLineEndings(" ")}";
+        var failure = $"{DisplayName(name)}: {reason.ReplaceLineEndings(" ")}";
         var next = Next(job, at, FailedResult, $"not saved: {failure}");
-        return next with { Job = next.Job!.With(Failed, Clip.To($"{job[Failed]}\n{failure}".Trim('\n'), MostFailures)) };
+        return next with { Job = next.Job!.With(FailedKey, Clip.To($"{job[FailedKey]}\n{failure}".Trim('\n'), MaxFailuresLength)) };
     }
 
     private static NodeId? NodeOf(StepInput input, string name)
@@ -309,10 +309,10 @@ public static class BackupJob
             return input.HomeOf(user.Component, user.Key) is { } home ? input.State.Running.Assignments.ServingOf(home)?.Node : null;
         }
 
-        return InstanceId.TryParse(name, out var instance) ? HeldBy(input.State, instance)?.Node : null;
+        return InstanceId.TryParse(name, out var instance) ? SourceAssignment(input.State, instance)?.Node : null;
     }
 
-    private static bool IsAway(StepInput input, NodeId node) => input.IsGone(node) || input.State.Nodes.Find(node)?.State == NodeState.Dead;
+    private static bool IsDeadOrRemoved(StepInput input, NodeId node) => input.IsRemoved(node) || input.State.Nodes.Find(node)?.State == NodeState.Dead;
 
     private static string NameOf(StepInput input, NodeId node) => input.State.Nodes.Find(node)?.Name ?? node.Value;
 }

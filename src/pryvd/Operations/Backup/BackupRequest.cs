@@ -13,9 +13,9 @@ internal static class BackupRequest
 {
     /// <summary>Checks that backups are configured.</summary>
     /// <exception cref="Grpc.Core.RpcException">No backup repository is set.</exception>
-    public static void RequirePlace(ClusterState state)
+    public static void RequireRepository(ClusterState state)
     {
-        if (BackupSettings.Of(state.Vars).To.Length == 0)
+        if (BackupSettings.From(state.Vars).To.Length == 0)
         {
             throw Errors.Conflict("The cluster has no backup repository yet. Set one with 'pryvd backup setup', for example a folder that all nodes mount.");
         }
@@ -24,9 +24,9 @@ internal static class BackupRequest
     /// <summary>Returns the subjects to back up.</summary>
     /// <param name="find">Looks up a user by component and key.</param>
     /// <exception cref="Grpc.Core.RpcException">A subject does not exist or keeps no data.</exception>
-    public static IReadOnlyList<string> Of(ClusterState state, Func<string, string, User?> find, CreateBackupRequest request)
+    public static IReadOnlyList<string> Resolve(ClusterState state, Func<string, string, User?> find, CreateBackupRequest request)
     {
-        var instances = request.Subjects.Count + request.Users.Count == 0 ? BackupJob.Everything(state) : request.Subjects.SelectMany(name => Named(state, name));
+        var instances = request.Subjects.Count + request.Users.Count == 0 ? BackupJob.Everything(state) : request.Subjects.SelectMany(name => ResolveName(state, name));
         List<string> all = [.. instances.Concat(Users(state, find, request)).Distinct(StringComparer.Ordinal)];
         return all.Count <= Limits.JobSubjects ? all
             : throw Errors.Invalid($"{all.Count} instances are too many for one job (the limit is {Limits.JobSubjects}); name specific components.");
@@ -38,13 +38,13 @@ internal static class BackupRequest
         {
             var (name, component) = (UserRequests.Name(text), UserRequests.Component(state, request.Component));
             var user = find(component, name.Key) ?? throw Errors.NotFound($"There is no user {name.Text} in {component}; 'pryvd user list' shows the existing ones.");
-            yield return state.Running.Assignments.ServingOf(user.Instance) is { } held && !held.Spec.Hooks.ContainsKey(HookNames.Export)
+            yield return state.Running.Assignments.ServingOf(user.Instance) is { } assignment && !assignment.Spec.Hooks.ContainsKey(HookNames.Export)
                 ? throw Errors.Conflict($"Individual users of {component} cannot be backed up: the component has no {HookNames.Export} hook. 'pryvd backup create {user.Instance}' backs up the whole instance.")
                 : UserEvent.SubjectOf(component, user.Key);
         }
     }
 
-    private static IEnumerable<string> Named(ClusterState state, string name)
+    private static IEnumerable<string> ResolveName(ClusterState state, string name)
     {
         if (name == BackupJob.Cluster)
         {
@@ -54,11 +54,11 @@ internal static class BackupRequest
         List<Assignment> found;
         if (InstanceId.TryParse(name, out var instance))
         {
-            found = BackupJob.HeldBy(state, instance) is { } source ? [source] : [];
+            found = BackupJob.SourceAssignment(state, instance) is { } source ? [source] : [];
         }
         else
         {
-            found = state.Running.Assignments.Of(name).ToList();
+            found = state.Running.Assignments.ForComponent(name).ToList();
         }
 
         if (found.Count == 0)
@@ -66,11 +66,11 @@ internal static class BackupRequest
             throw Errors.NotFound($"There is no instance {Clip.To(name, Names.MaxName)} on any node; 'pryvd component list' shows the existing ones.");
         }
 
-        if (!found.All(held => held.Spec.KeepsData))
+        if (!found.All(assignment => assignment.Spec.KeepsData))
         {
             throw Errors.Invalid($"{name} keeps no data: its component has 'home: anywhere'.");
         }
 
-        return found.Select(held => held.Instance.First.ToString());
+        return found.Select(assignment => assignment.Instance.First.ToString());
     }
 }

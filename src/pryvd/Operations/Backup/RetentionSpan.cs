@@ -14,7 +14,7 @@ public static class RetentionSpan
     /// <summary>Returns how long copies of deleted data may still exist, or null for no limit.</summary>
     public static TimeSpan? Longest(BackupSettings settings)
     {
-        var days = DaysOfDisks + BackupSettings.Kept(settings.Keep).Select(rule => (long)rule.Count * DaysOf(rule.Age)).DefaultIfEmpty(0).Max();
+        var days = DaysOfDisks + BackupSettings.ParseRetention(settings.Keep).Select(rule => (long)rule.Count * DaysOf(rule.Age)).DefaultIfEmpty(0).Max();
         return days > MostDays || (settings.To.Length > 0 && settings.Keep.Length == 0) ? null : TimeSpan.FromDays(days);
     }
 

@@ -19,7 +19,7 @@ public static class DrainJob
 
     public static readonly JobKind Kind = new(Name, [new("drain", Drain, Restore), new("leave", Leave)]);
 
-    public static Job Of(Node node, bool acceptsLoss = false) => new Job
+    public static Job Create(Node node, bool acceptsLoss = false) => new Job
     {
         Kind = Name,
         Subjects = [$"node/{node.Name}"],
@@ -30,37 +30,37 @@ public static class DrainJob
     /// <summary>
     /// Returns the instances on the node that can run elsewhere, and the primaries that a replica can take over from.
     /// </summary>
-    internal static IReadOnlyList<string> Leaving(ClusterState state, Node node) =>
-        [.. state.Running.Assignments.On(node.Id).Where(held => (held.Spec.MayRunElsewhere && !IsAtRest(state, held)) || DrainMoves.Follows(held) || Yielding.IsUnderWay(state, held)).Select(held => held.Instance.ToString())];
+    internal static IReadOnlyList<string> InstancesToMove(ClusterState state, Node node) =>
+        [.. state.Running.Assignments.On(node.Id).Where(assignment => (assignment.Spec.MayRunElsewhere && !IsAtRest(state, assignment)) || DrainMoves.MovesWithData(assignment) || AutomaticSwitchovers.IsPending(state, assignment)).Select(assignment => assignment.Instance.ToString())];
 
     /// <summary>
     /// An instance that is stopped or has finished its single run stays on the node. It is moved if it has to run again.
     /// </summary>
-    private static bool IsAtRest(ClusterState state, Assignment held)
+    private static bool IsAtRest(ClusterState state, Assignment assignment)
     {
-        var status = state.Running.StatusOf(held);
-        return state.Running.Components.GetValueOrDefault(held.Instance.Component) is { Deleting: false } component && (component.Stopped
-            ? !held.Wanted && status is null or { State: InstanceState.Stopped }
-            : component.Spec.Schedule is null && held.RunVersion == component.RunVersion && RunOnce.IsDone(held, status));
+        var status = state.Running.StatusOf(assignment);
+        return state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Deleting: false } component && (component.Stopped
+            ? !assignment.Wanted && status is null or { State: InstanceState.Stopped }
+            : component.Spec.Schedule is null && assignment.RunVersion == component.RunVersion && RunOnce.IsDone(assignment, status));
     }
 
-    private static StepResult Drain(Job job, StepInput input) => input.State.Nodes.FindLiving(job[Node]) is { } node
-        ? StepResult.Done() with { Job = job.With(Before, NodeBefore.Of(node)), Nodes = [new NodeWish(node.Name, NodeActions.Drain)] }
-        : Gone(job);
+    private static StepResult Drain(Job job, StepInput input) => input.State.Nodes.FindActive(job[Node]) is { } node
+        ? StepResult.Done() with { Job = job.With(Before, PreviousNodeState.Capture(node)), Nodes = [new JobNodeAction(node.Name, NodeActions.Drain)] }
+        : NodeRemoved(job);
 
     private static StepResult Leave(Job job, StepInput input)
     {
-        if (input.State.Nodes.FindLiving(job[Node]) is not { } node)
+        if (input.State.Nodes.FindActive(job[Node]) is not { } node)
         {
-            return Gone(job);
+            return NodeRemoved(job);
         }
 
-        var leaving = Leaving(input.State, node);
-        if (leaving.Count == 0 && job[AcceptsLoss].Length == 0 && AwaitedStandby(input, node) is { } held)
+        var leaving = InstancesToMove(input.State, node);
+        if (leaving.Count == 0 && job[AcceptsLoss].Length == 0 && AwaitedStandby(input, node) is { } assignment)
         {
-            return NodeBefore.Wanted(node) == NodeState.Draining
-                ? StepResult.Wait(WaitForStandby(job, input, held))
-                : new StepResult(StepTurn.Fail, $"the drain of {node.Name} was ended while the standby of {held.Instance} was still there");
+            return PreviousNodeState.Desired(node) == NodeState.Draining
+                ? StepResult.Wait(WaitForStandby(job, input, assignment))
+                : new StepResult(StepOutcome.Fail, $"the drain of {node.Name} was ended while the standby of {assignment.Instance} was still there");
         }
 
         if (leaving.Count == 0)
@@ -68,40 +68,40 @@ public static class DrainJob
             return StepResult.Done($"{node.Name} is drained; 'pryvd node restore {node.Name}' returns it to service");
         }
 
-        return NodeBefore.Wanted(node) == NodeState.Draining
-            ? StepResult.Wait($"waiting until {JobText.Names(leaving)} {(leaving.Count == 1 ? "has" : "have")} left; 'pryvd component explain {leaving[0]}' shows the reason for the wait")
-            : new StepResult(StepTurn.Fail, $"{node.Name} is {NodeBefore.Wanted(node).Word()} now: the drain was cancelled while {JobText.Names(leaving)} {(leaving.Count == 1 ? "was" : "were")} still there");
+        return PreviousNodeState.Desired(node) == NodeState.Draining
+            ? StepResult.Wait($"waiting until {JobMessages.Names(leaving)} {(leaving.Count == 1 ? "has" : "have")} left; 'pryvd component explain {leaving[0]}' shows the reason for the wait")
+            : new StepResult(StepOutcome.Fail, $"{node.Name} is {PreviousNodeState.Desired(node).Word()} now: the drain was cancelled while {JobMessages.Names(leaving)} {(leaving.Count == 1 ? "was" : "were")} still there");
     }
 
     /// <summary>An instance that still depends on its standby on the node. One that no other node could take is not waited for.</summary>
     private static Assignment? AwaitedStandby(StepInput input, Node node)
     {
-        if (node.IsSilent)
+        if (node.IsUnresponsive)
         {
             return null;
         }
 
         var all = input.State.Running.Assignments.All;
-        return all.FirstOrDefault(held => held.History.FormerStandby == node.Id)
-            ?? all.Where(held => held.Standby == node.Id)
-                .FirstOrDefault(held => CopyPolicy.IsHomeUnavailable(input.State, held) || input.DestinationOf(held, null).Node is not null);
+        return all.FirstOrDefault(assignment => assignment.History.FormerStandby == node.Id)
+            ?? all.Where(assignment => assignment.Standby == node.Id)
+                .FirstOrDefault(assignment => CopyPolicy.IsHomeUnavailable(input.State, assignment) || input.DestinationOf(assignment, null).Node is not null);
     }
 
-    private static string WaitForStandby(Job job, StepInput input, Assignment held)
+    private static string WaitForStandby(Job job, StepInput input, Assignment assignment)
     {
-        if (CopyPolicy.IsHomeUnavailable(input.State, held))
+        if (CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {
-            return $"{job[Node]} has the newest copy of {held.Instance}, whose home is unavailable; "
-                + $"waits until the home is back or 'pryvd component failover {held.Instance}' has run";
+            return $"{job[Node]} has the newest copy of {assignment.Instance}, whose home is unavailable; "
+                + $"waits until the home is back or 'pryvd component failover {assignment.Instance}' has run";
         }
 
-        return $"waits until another node has a complete standby of {held.Instance}; "
-            + $"'pryvd component show {held.Instance.Component}' shows its progress";
+        return $"waits until another node has a complete standby of {assignment.Instance}; "
+            + $"'pryvd component show {assignment.Instance.Component}' shows its progress";
     }
 
-    private static StepResult Restore(Job job, StepInput input) => input.State.Nodes.FindLiving(job[Node]) is { } node && NodeBefore.Wanted(node) == NodeState.Draining
-        ? StepResult.Done($"{node.Name} is back in its previous state") with { Nodes = NodeBefore.Restore(node, job[Before]) }
+    private static StepResult Restore(Job job, StepInput input) => input.State.Nodes.FindActive(job[Node]) is { } node && PreviousNodeState.Desired(node) == NodeState.Draining
+        ? StepResult.Done($"{node.Name} is back in its previous state") with { Nodes = PreviousNodeState.Restore(node, job[Before]) }
         : StepResult.Done("nothing to roll back");
 
-    private static StepResult Gone(Job job) => new(StepTurn.Fail, $"node {job[Node]} no longer belongs to the cluster");
+    private static StepResult NodeRemoved(Job job) => new(StepOutcome.Fail, $"node {job[Node]} no longer belongs to the cluster");
 }

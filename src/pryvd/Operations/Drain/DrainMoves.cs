@@ -10,40 +10,40 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class DrainMoves
 {
-    private const int AtOnce = 2;
-    private const string ByItself = "by_itself";
+    private const int MaxConcurrentMoves = 2;
+    private const string AutomaticKey = "by_itself";
 
     /// <summary>Delay after a move that failed or was cancelled.</summary>
-    private const long PauseMs = 60_000;
+    private const long RetryDelayMs = 60_000;
 
     /// <summary>Whether the instance takes its data along when it leaves a draining node.</summary>
-    public static bool Follows(Assignment held) => held is { Spec.Home: HomePolicy.Move or HomePolicy.Standby, HomeMade: true, Role: not InstanceRole.Primary };
+    public static bool MovesWithData(Assignment assignment) => assignment is { Spec.Home: HomePolicy.Move or HomePolicy.Standby, HomeMade: true, Role: not InstanceRole.Primary };
 
-    public static bool IsUnderWay(ClusterState state, Assignment held) => Find(state, held) is { IsOpen: true };
+    public static bool IsMoving(ClusterState state, Assignment assignment) => FindLastMove(state, assignment) is { IsOpen: true };
 
     /// <summary>Returns the instances that may start moving now, at most one per component.</summary>
     /// <param name="timeMs">The cluster time.</param>
     public static IEnumerable<Assignment> Due(ClusterState state, long timeMs)
     {
-        var all = state.Nodes.Living.Where(node => node.State == NodeState.Draining).SelectMany(node => state.Running.Assignments.On(node.Id)).Where(Follows).ToList();
-        var moving = all.Where(held => IsUnderWay(state, held)).Select(held => held.Instance.Component).ToList();
-        return all.Where(held => !moving.Contains(held.Instance.Component) && IsRested(state, Find(state, held), timeMs))
-            .DistinctBy(held => held.Instance.Component).Take(AtOnce - moving.Count);
+        var all = state.Nodes.Active.Where(node => node.State == NodeState.Draining).SelectMany(node => state.Running.Assignments.On(node.Id)).Where(MovesWithData).ToList();
+        var moving = all.Where(assignment => IsMoving(state, assignment)).Select(assignment => assignment.Instance.Component).ToList();
+        return all.Where(assignment => !moving.Contains(assignment.Instance.Component) && IsRetryDue(state, FindLastMove(state, assignment), timeMs))
+            .DistinctBy(assignment => assignment.Instance.Component).Take(MaxConcurrentMoves - moving.Count);
     }
 
     /// <summary>Creates the move job that the leader starts automatically.</summary>
-    public static Job Of(Assignment held) => MoveJob.Of(held.Instance, to: null, (ByItself, "yes"));
+    public static Job CreateJob(Assignment assignment) => MoveJob.Create(assignment.Instance, to: null, (AutomaticKey, "yes"));
 
     /// <summary>
     /// The retry delay applies only after automatic moves. An earlier move that an operator requested is unrelated to this drain.
     /// </summary>
-    private static bool IsRested(ClusterState state, Job? last, long timeMs) =>
-        last is null or { State: JobState.Done } || (!last.IsOpen && (last[ByItself].Length == 0 || timeMs - state.PastMs(last.ChangedMs) >= PauseMs));
+    private static bool IsRetryDue(ClusterState state, Job? last, long timeMs) =>
+        last is null or { State: JobState.Done } || (!last.IsOpen && (last[AutomaticKey].Length == 0 || timeMs - state.PastMs(last.ChangedMs) >= RetryDelayMs));
 
     /// <summary>Returns the latest move job of the instance, which may still be running.</summary>
-    private static Job? Find(ClusterState state, Assignment held)
+    private static Job? FindLastMove(ClusterState state, Assignment assignment)
     {
-        var subject = JobRules.SubjectOf(held.Instance);
+        var subject = JobRules.SubjectOf(assignment.Instance);
         return state.Jobs.Values.LastOrDefault(job => job.Kind == MoveJob.Kind.Name && job.Subjects[0] == subject);
     }
 }

@@ -53,7 +53,7 @@ public static class JobPreemption
     }
 
     public static bool IsNodeDown(ClusterState state, NodeId node) =>
-        state.Nodes.Find(node) is null or { IsGone: true } or { State: NodeState.Dead };
+        state.Nodes.Find(node) is null or { IsRemoved: true } or { State: NodeState.Dead };
 
     private static string Interrupted(ClusterState state, Job job, Assignment assignment)
     {

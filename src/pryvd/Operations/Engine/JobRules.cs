@@ -13,7 +13,7 @@ public static class JobRules
     public const string Approved = "approved";
 
     /// <summary>Job value that is set when an operator resumes a halted job, so that the failed work is retried.</summary>
-    public const string Again = "again";
+    public const string Retry = "again";
 
     public static readonly IReadOnlyList<JobKind> Kinds = [DrainJob.Kind, RollJob.Kind, MoveJob.Kind, RehomeJob.Kind, FailoverJob.Kind, SwitchoverJob.Kind, UserMoveJob.Kind, UserEraseJob.Kind, BackupJob.Kind, RestoreJob.Kind, RestoreJob.Verification, UserRestoreJob.Kind, UserRestoreJob.Verification];
 
@@ -39,24 +39,24 @@ public static class JobRules
             return null;
         }
 
-        if (Kinds.FirstOrDefault(kind => kind.Name == job.Kind) is not { } kind || IndexOf(kind, job.Step) is not (>= 0 and var at))
+        if (Kinds.FirstOrDefault(kind => kind.Name == job.Kind) is not { } kind || IndexOf(kind, job.Step) is not (>= 0 and var stepIndex))
         {
-            return Changed(job, StepResult.Wait($"this leader's version of pryvd does not know step {job.Step} of a {job.Kind} job; waiting for a leader with a newer version"));
+            return ChangeIfDifferent(job, StepResult.Wait($"this leader's version of pryvd does not know step {job.Step} of a {job.Kind} job; waiting for a leader with a newer version"));
         }
 
-        return job.State == JobState.Running ? Forward(kind, at, job, input) : Backward(kind, at, job, input);
+        return job.State == JobState.Running ? Forward(kind, stepIndex, job, input) : Backward(kind, stepIndex, job, input);
     }
 
     /// <summary>Starts the rollback. Steps are undone one at a time, in reverse order.</summary>
-    /// <param name="isNow">True to stop a command that is running for the job, false to wait for it.</param>
+    /// <param name="stopNow">True to stop a command that is running for the job, false to wait for it.</param>
     /// <returns>Null if the job is at a step that cannot be rolled back.</returns>
-    public static Job? Cancel(Job job, bool isNow) =>
+    public static Job? Cancel(Job job, bool stopNow) =>
         Kinds.FirstOrDefault(kind => kind.Name == job.Kind)?.Steps.Any(step => step.Name == job.Step && step.IsFinal) == true
             ? null
-            : job with { State = JobState.Cancelling, Message = "", Work = job.Work is { } work ? work with { Stop = work.Stop || isNow } : null };
+            : job with { State = JobState.Cancelling, Message = "", Work = job.Work is { } work ? work with { Stop = work.Stop || stopNow } : null };
 
     /// <summary>Resumes a job that is waiting for an operator. Failed work is retried.</summary>
-    public static Job Approve(Job job) => job.With(job.State == JobState.Halted ? Again : Approved, "yes") with { State = JobState.Running, Message = "" };
+    public static Job Approve(Job job) => job.With(job.State == JobState.Halted ? Retry : Approved, "yes") with { State = JobState.Running, Message = "" };
 
     /// <summary>Returns the job subject that reserves an instance for one job.</summary>
     public static string SubjectOf(InstanceId instance) => $"{InstanceSubject}{instance}";
@@ -73,70 +73,70 @@ public static class JobRules
     }
 
     /// <summary>The job after a person has cancelled it; null if it is past the step that cannot be undone.</summary>
-    /// <param name="isNow">Whether a running command is stopped instead of awaited.</param>
-    public static Job? Cancel(ClusterState state, Job job, bool isNow)
+    /// <param name="stopNow">Whether a running command is stopped instead of awaited.</param>
+    public static Job? Cancel(ClusterState state, Job job, bool stopNow)
     {
         if (job.State != JobState.Cancelling)
         {
-            return Cancel(job, isNow) ?? JobPreemption.Abandon(state, job);
+            return Cancel(job, stopNow) ?? JobPreemption.Abandon(state, job);
         }
 
-        if (!isNow)
+        if (!stopNow)
         {
             return job;
         }
 
-        return JobPreemption.Abandon(state, job) ?? (job.Work is null or { Stop: true } ? job : Cancel(job, isNow));
+        return JobPreemption.Abandon(state, job) ?? (job.Work is null or { Stop: true } ? job : Cancel(job, stopNow));
     }
 
     /// <summary>
     /// Returns the instances that are locked by a job, with that job. Nothing else may start, stop or move them.
     /// </summary>
-    public static IReadOnlyDictionary<InstanceId, Job> Held(ClusterState state) => state.Jobs.Values
+    public static IReadOnlyDictionary<InstanceId, Job> LockedInstances(ClusterState state) => state.Jobs.Values
         .Where(job => job is { IsOpen: true, State: not JobState.Cancelling })
-        .SelectMany(job => Kinds.FirstOrDefault(kind => kind.Name == job.Kind)?.Steps.FirstOrDefault(step => step.Name == job.Step)?.HeldOf(job) ?? [], (job, subject) => (Instance: InstanceOf(subject), Job: job))
-        .Where(held => held.Instance is not null)
-        .ToDictionary(held => held.Instance!.Value, held => held.Job);
+        .SelectMany(job => Kinds.FirstOrDefault(kind => kind.Name == job.Kind)?.Steps.FirstOrDefault(step => step.Name == job.Step)?.LockedSubjects(job) ?? [], (job, subject) => (Instance: InstanceOf(subject), Job: job))
+        .Where(locked => locked.Instance is not null)
+        .ToDictionary(locked => locked.Instance!.Value, locked => locked.Job);
 
     /// <summary>Whether one of the job's instances was on a node that has been removed from the cluster.</summary>
     private static bool IsLost(Job job, StepInput input) =>
-        job.Subjects.Select(InstanceOf).OfType<InstanceId>().Select(input.State.Running.Assignments.Find).OfType<Assignment>().Any(held => input.IsGone(held.Node));
+        job.Subjects.Select(InstanceOf).OfType<InstanceId>().Select(input.State.Running.Assignments.Find).OfType<Assignment>().Any(assignment => input.IsRemoved(assignment.Node));
 
-    private static JobChange? Forward(JobKind kind, int at, Job job, StepInput input)
+    private static JobChange? Forward(JobKind kind, int stepIndex, Job job, StepInput input)
     {
-        var result = kind.Steps[at].Do(job, input);
+        var result = kind.Steps[stepIndex].Do(job, input);
         var next = result.Job ?? job;
-        return result.Turn switch
+        return result.Outcome switch
         {
-            StepTurn.Done when Following(kind, at, result) is { } step => Follow(next.With(Again, "") with { Step = step, Message = result.Message }, result, input),
-            StepTurn.Done or StepTurn.End => Change(next with { State = JobState.Done, Message = result.Message, Work = null }, result),
-            StepTurn.Ask => new JobChange(next with { State = JobState.Waiting, Message = result.Message }, []),
-            StepTurn.HandOver => new JobChange(job, []) { NeedsOtherLeader = true },
-            StepTurn.Halt => new JobChange(next with { State = JobState.Halted, Message = result.Message }, []),
-            StepTurn.TakeBack => new JobChange(next.With(Failure, Clip.To(result.Message, Job.MaxMessage)) with { State = JobState.Cancelling, Message = result.Message }, []),
-            StepTurn.Fail => new JobChange(next with { State = JobState.Failed, Message = result.Message, Work = null }, []),
-            _ => Changed(next, result),
+            StepOutcome.Done when NextStepName(kind, stepIndex, result) is { } step => StartNextStep(next.With(Retry, "") with { Step = step, Message = result.Message }, result, input),
+            StepOutcome.Done or StepOutcome.End => Change(next with { State = JobState.Done, Message = result.Message, Work = null }, result),
+            StepOutcome.AwaitApproval => new JobChange(next with { State = JobState.Waiting, Message = result.Message }, []),
+            StepOutcome.HandOver => new JobChange(job, []) { NeedsOtherLeader = true },
+            StepOutcome.Halt => new JobChange(next with { State = JobState.Halted, Message = result.Message }, []),
+            StepOutcome.RollBack => new JobChange(next.With(Failure, Clip.To(result.Message, Job.MaxMessage)) with { State = JobState.Cancelling, Message = result.Message }, []),
+            StepOutcome.Fail => new JobChange(next with { State = JobState.Failed, Message = result.Message, Work = null }, []),
+            _ => ChangeIfDifferent(next, result),
         };
     }
 
     /// <summary>
     /// The next step starts within the same change, unless it first has to see this step's changes to nodes, instances or users.
     /// </summary>
-    private static JobChange Follow(Job job, StepResult result, StepInput input) =>
+    private static JobChange StartNextStep(Job job, StepResult result, StepInput input) =>
         result.Nodes.Count + result.Instances.Count + result.Users.Count == 0 && Next(job, input with { Waited = TimeSpan.Zero }) is { NeedsOtherLeader: false } more ? more : Change(job, result);
 
-    private static JobChange? Backward(JobKind kind, int at, Job job, StepInput input)
+    private static JobChange? Backward(JobKind kind, int stepIndex, Job job, StepInput input)
     {
-        var result = kind.Steps[at].Back?.Invoke(job, input) ?? StepResult.Done();
+        var result = kind.Steps[stepIndex].Undo?.Invoke(job, input) ?? StepResult.Done();
         var next = result.Job ?? job;
-        if (result.Turn == StepTurn.Wait)
+        if (result.Outcome == StepOutcome.Wait)
         {
-            return Changed(next, result);
+            return ChangeIfDifferent(next, result);
         }
 
-        if (at > 0)
+        if (stepIndex > 0)
         {
-            return Change(next with { Step = kind.Steps[at - 1].Name, Message = job[Failure] }, result);
+            return Change(next with { Step = kind.Steps[stepIndex - 1].Name, Message = job[Failure] }, result);
         }
 
         return job[Failure].Length > 0
@@ -144,14 +144,14 @@ public static class JobRules
             : Change(next with { State = JobState.Cancelled, Message = result.Message, Work = null }, result);
     }
 
-    private static string? Following(JobKind kind, int at, StepResult result) => result.Then ?? (at + 1 < kind.Steps.Count ? kind.Steps[at + 1].Name : null);
+    private static string? NextStepName(JobKind kind, int stepIndex, StepResult result) => result.NextStep ?? (stepIndex + 1 < kind.Steps.Count ? kind.Steps[stepIndex + 1].Name : null);
 
     private static JobChange Change(Job job, StepResult result) => new(job, [.. result.Nodes]) { Instances = [.. result.Instances], Users = [.. result.Users], Saved = result.Saved };
 
     /// <summary>
     /// A waiting job is written only if its record or its message has changed, or if the step changes something else.
     /// </summary>
-    private static JobChange? Changed(Job job, StepResult result) =>
+    private static JobChange? ChangeIfDifferent(Job job, StepResult result) =>
         result.Job is not null || result.Nodes.Count + result.Instances.Count + result.Users.Count > 0 || Clip.To(result.Message, Job.MaxMessage) != job.Message
             ? Change(job with { Message = result.Message }, result)
             : null;
@@ -168,19 +168,19 @@ public sealed record JobKind(string Name, IReadOnlyList<JobStep> Steps);
 /// </summary>
 /// <param name="Name">The name that <c>job show</c> prints.</param>
 /// <param name="Do">Performs the step.</param>
-/// <param name="Back">Undoes the step, even if it was only partly done. Null if there is nothing to undo.</param>
+/// <param name="Undo">Undoes the step, even if it was only partly done. Null if there is nothing to undo.</param>
 /// <param name="IsFinal">From this step on, the job cannot be cancelled.</param>
-/// <param name="Holds">During this step, nothing else may start, stop or move the job's instances.</param>
-/// <param name="HoldsOthers">Locks all of the job's instances except the first.</param>
-public sealed record JobStep(string Name, Func<Job, StepInput, StepResult> Do, Func<Job, StepInput, StepResult>? Back = null, bool IsFinal = false, bool Holds = false, bool HoldsOthers = false)
+/// <param name="LocksSubjects">During this step, nothing else may start, stop or move the job's instances.</param>
+/// <param name="LocksOtherSubjects">Locks all of the job's instances except the first.</param>
+public sealed record JobStep(string Name, Func<Job, StepInput, StepResult> Do, Func<Job, StepInput, StepResult>? Undo = null, bool IsFinal = false, bool LocksSubjects = false, bool LocksOtherSubjects = false)
 {
-    public IEnumerable<string> HeldOf(Job job)
+    public IEnumerable<string> LockedSubjects(Job job)
     {
-        if (Holds)
+        if (LocksSubjects)
         {
             return job.Subjects;
         }
 
-        return HoldsOthers ? job.Subjects.Skip(1) : [];
+        return LocksOtherSubjects ? job.Subjects.Skip(1) : [];
     }
 }

@@ -25,22 +25,22 @@ public sealed record StepInput
     public IReadOnlyCollection<string> Ignored { get; init; } = [];
 
     /// <summary>Whether a node has reported recently and has caught up with the state.</summary>
-    public Func<NodeId, bool> Hears { get; init; } = _ => false;
+    public Func<NodeId, bool> IsResponsive { get; init; } = _ => false;
 
     /// <summary>Whether the recorded status of an instance matches its node's latest report.</summary>
-    public Func<Assignment, bool> HasTold { get; init; } = _ => false;
+    public Func<Assignment, bool> HasReported { get; init; } = _ => false;
 
     /// <summary>Whether an instance that should be stopped is known to have stopped and cannot start again.</summary>
     public Func<Assignment, bool> HasStopped { get; init; } = _ => false;
 
     /// <summary>Returns the replication position of an instance, or null if it has not reported one.</summary>
-    public Func<Assignment, Position?> PositionOf { get; init; } = _ => null;
+    public Func<Assignment, ReplicaPosition?> PositionOf { get; init; } = _ => null;
 
     /// <summary>Returns the reported status of an instance's standby, or null if there is none.</summary>
     public Func<Assignment, StandbyCopy?> StandbyOf { get; init; } = _ => null;
 
     /// <summary>Whether an instance on a dead node is certain to have stopped.</summary>
-    public Func<Assignment, bool> HasEnded { get; init; } = _ => false;
+    public Func<Assignment, bool> IsFenced { get; init; } = _ => false;
 
     /// <summary>Returns the instance that holds a user's data, by component and user key, or null for an unknown user.</summary>
     public Func<string, string, InstanceId?> HomeOf { get; init; } = (_, _) => null;
@@ -53,35 +53,35 @@ public sealed record StepInput
     /// </summary>
     public Func<JobWork, WorkResult?> ResultOf
     {
-        get => work => IsGone(work.Node) ? new WorkResult(work.Id, WorkState.Lost, "its node was removed from the cluster") : field(work);
+        get => work => IsRemoved(work.Node) ? new WorkResult(work.Id, WorkState.Lost, "its node was removed from the cluster") : field(work);
         init;
     } = _ => null;
 
     /// <summary>Whether a node was removed from the cluster. Removal is permanent.</summary>
-    public bool IsGone(NodeId node) => State.Nodes.Find(node) is null or { IsGone: true };
+    public bool IsRemoved(NodeId node) => State.Nodes.Find(node) is null or { IsRemoved: true };
 
     /// <summary>Whether the instance was deleted or scaled away, so that no node can be given its home.</summary>
-    public bool IsBeingRemoved(Assignment held) =>
-        State.Running.Components.GetValueOrDefault(held.Instance.Component) is not { Deleting: false } component
-        || !component.Spec.Has(held.Instance);
+    public bool IsBeingRemoved(Assignment assignment) =>
+        State.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { Deleting: false } component
+        || !component.Spec.Has(assignment.Instance);
 
     /// <summary>Creates a decision about an instance. It carries the versions of the records that the step saw.</summary>
-    public JobDecision Wish(Assignment held, string action, string reason) => new(held.Instance, action, reason)
+    public JobDecision Decide(Assignment assignment, string action, string reason) => new(assignment.Instance, action, reason)
     {
-        ComponentVersion = State.Running.Components[held.Instance.Component].Version,
-        AssignmentChanged = held.Changed,
+        ComponentVersion = State.Running.Components[assignment.Instance.Component].Version,
+        AssignmentChanged = assignment.Changed,
     };
 
     /// <summary>Starts a new lineage, once a job has replaced the data of an instance and before that instance starts.</summary>
-    public IReadOnlyList<JobDecision> Replaced(Assignment held, string reason) =>
-        DataHistories.AreKnown(State) ? [Wish(held, JobDecision.Replace, reason)] : [];
+    public IReadOnlyList<JobDecision> Replaced(Assignment assignment, string reason) =>
+        DataHistories.AreKnown(State) ? [Decide(assignment, JobDecision.Replace, reason)] : [];
 }
 
 /// <summary>The node that an instance can move to, or the reason why it cannot move.</summary>
 /// <param name="Node">Null if there is an error.</param>
 /// <param name="Ports">The instance's port numbers on that node.</param>
-/// <param name="Problem">An error message, or empty.</param>
-public sealed record Destination(Node? Node, IReadOnlyDictionary<string, int> Ports, string Problem)
+/// <param name="Error">An error message, or empty.</param>
+public sealed record Destination(Node? Node, IReadOnlyDictionary<string, int> Ports, string Error)
 {
-    public static Destination None(string problem) => new(null, new SortedDictionary<string, int>(StringComparer.Ordinal), problem);
+    public static Destination None(string error) => new(null, new SortedDictionary<string, int>(StringComparer.Ordinal), error);
 }

@@ -5,34 +5,34 @@ namespace Pryvd.Operations;
 
 /// <summary>The result of evaluating a step once.</summary>
 /// <param name="Message">Status text for the operator.</param>
-public sealed record StepResult(StepTurn Turn, string Message)
+public sealed record StepResult(StepOutcome Outcome, string Message)
 {
     /// <summary>The job with its updated values and work, or null if they are unchanged.</summary>
     public Job? Job { get; init; }
 
     /// <summary>Node changes that are applied atomically with the step.</summary>
-    public IReadOnlyList<NodeWish> Nodes { get; init; } = [];
+    public IReadOnlyList<JobNodeAction> Nodes { get; init; } = [];
 
     /// <summary>Instance changes that are applied atomically with the step.</summary>
     public IReadOnlyList<JobDecision> Instances { get; init; } = [];
 
     /// <summary>Users that get a new home atomically with the step.</summary>
-    public IReadOnlyList<UserWish> Users { get; init; } = [];
+    public IReadOnlyList<UserHomeChange> Users { get; init; } = [];
 
     /// <summary>Subjects (instances or the cluster) that have a new backup.</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
 
     /// <summary>The step to continue with, or null for the next one in the list.</summary>
-    public string? Then { get; init; }
+    public string? NextStep { get; init; }
 
-    public static StepResult Done(string message = "") => new(StepTurn.Done, message);
+    public static StepResult Done(string message = "") => new(StepOutcome.Done, message);
 
-    public static StepResult TakeBack(string why) => new(StepTurn.TakeBack, why);
+    public static StepResult RollBack(string reason) => new(StepOutcome.RollBack, reason);
 
-    public static StepResult Wait(string message) => new(StepTurn.Wait, message);
+    public static StepResult Wait(string message) => new(StepOutcome.Wait, message);
 }
 
-public enum StepTurn
+public enum StepOutcome
 {
     /// <summary>The job continues with the next step.</summary>
     Done,
@@ -41,7 +41,7 @@ public enum StepTurn
     Wait,
 
     /// <summary>An operator has to approve first.</summary>
-    Ask,
+    AwaitApproval,
 
     /// <summary>Leadership is transferred, and the new leader evaluates the step again.</summary>
     HandOver,
@@ -50,7 +50,7 @@ public enum StepTurn
     Halt,
 
     /// <summary>The step failed. The job is rolled back step by step and then marked as failed.</summary>
-    TakeBack,
+    RollBack,
 
     /// <summary>The job is complete. Any remaining steps are skipped.</summary>
     End,

@@ -8,17 +8,17 @@ namespace Pryvd.Operations;
 /// </summary>
 internal static class WorkStep
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(10);
 
     /// <param name="task">The work for the node.</param>
-    /// <param name="what">Describes the work in messages, such as "the command".</param>
-    public static StepResult Do(Job job, StepInput input, JobWork task, string what, TimeSpan most)
+    /// <param name="description">Describes the work in messages, such as "the command".</param>
+    public static StepResult Do(Job job, StepInput input, JobWork task, string description, TimeSpan timeout)
     {
         var name = input.State.Nodes.Find(task.Node)?.Name ?? task.Node.Value;
-        var doing = StepResult.Wait($"waiting for {what} on {name}");
+        var waiting = StepResult.Wait($"waiting for {description} on {name}");
         if (job.Work is not { } work)
         {
-            return doing with { Job = job with { Work = task } };
+            return waiting with { Job = job with { Work = task } };
         }
 
         var result = input.ResultOf(work);
@@ -28,22 +28,22 @@ internal static class WorkStep
             return StepResult.Done() with { Job = job with { Work = null } };
         }
 
-        if (job[JobRules.Again].Length > 0)
+        if (job[JobRules.Retry].Length > 0)
         {
-            return doing with { Job = (job with { Work = hasFailed ? null : work }).With(JobRules.Again, "") };
+            return waiting with { Job = (job with { Work = hasFailed ? null : work }).With(JobRules.Retry, "") };
         }
 
         if (hasFailed)
         {
-            return new StepResult(StepTurn.Halt, $"{what} on {name} {(result!.State == WorkState.Failed ? "failed" : "may have failed")}: {result.Detail}");
+            return new StepResult(StepOutcome.Halt, $"{description} on {name} {(result!.State == WorkState.Failed ? "failed" : "may have failed")}: {result.Detail}");
         }
 
-        if (input.Waited > most)
+        if (input.Waited > timeout)
         {
-            return new StepResult(StepTurn.Halt, $"{what} on {name} did not finish within {most.TotalMinutes:0} minutes{(input.Hears(work.Node) ? "" : $", and {name} does not answer")}");
+            return new StepResult(StepOutcome.Halt, $"{description} on {name} did not finish within {timeout.TotalMinutes:0} minutes{(input.IsResponsive(work.Node) ? "" : $", and {name} does not answer")}");
         }
 
-        return result is { Detail.Length: > 0 } ? StepResult.Wait($"{doing.Message}: {result.Detail}") : doing;
+        return result is { Detail.Length: > 0 } ? StepResult.Wait($"{waiting.Message}: {result.Detail}") : waiting;
     }
 
     /// <summary>
@@ -61,7 +61,7 @@ internal static class WorkStep
     public static StepResult End(Job job, StepInput input)
     {
         var done = StepResult.Done() with { Job = job with { Work = null } };
-        if (job.Work is not { } work || input.ResultOf(work) is { State: not WorkState.Running } || (work.Stop && input.Waited > Patience && !input.Hears(work.Node)))
+        if (job.Work is not { } work || input.ResultOf(work) is { State: not WorkState.Running } || (work.Stop && input.Waited > UnresponsiveTimeout && !input.IsResponsive(work.Node)))
         {
             return done;
         }

@@ -14,11 +14,11 @@ public static class RehomeJob
     private const string Name = "rehome";
     private const string To = "to";
 
-    public static readonly JobKind Kind = new(Name, [new("home", Give, Holds: true)]);
+    public static readonly JobKind Kind = new(Name, [new("home", Reassign, LocksSubjects: true)]);
 
     /// <param name="instance">The instance that has lost its data.</param>
     /// <param name="to">Name of the target node, or null for the best one.</param>
-    public static Job Of(InstanceId instance, string? to) => new Job
+    public static Job Create(InstanceId instance, string? to) => new Job
     {
         Kind = Name,
         Subjects = [JobRules.SubjectOf(instance)],
@@ -26,47 +26,47 @@ public static class RehomeJob
         Step = Kind.Steps[0].Name,
     }.With(To, to ?? "");
 
-    private static StepResult Give(Job job, StepInput input)
+    private static StepResult Reassign(Job job, StepInput input)
     {
         var instance = MoveJob.InstanceOf(job);
-        if (input.State.Running.Assignments.Find(instance) is not { } held)
+        if (input.State.Running.Assignments.Find(instance) is not { } assignment)
         {
             return Fail($"{instance} no longer exists");
         }
 
-        if (input.IsBeingRemoved(held))
+        if (input.IsBeingRemoved(assignment))
         {
             return Fail($"{instance} is being removed");
         }
 
         // Once this job has stopped the instance, its status no longer shows the data loss.
-        if (held.Wanted && !LostHome.IsHomeGone(input.State, held) && !LostHome.Is(input.State, held))
+        if (assignment.Wanted && !LostHome.IsHomeNodeRemoved(input.State, assignment) && !LostHome.IsLost(input.State, assignment))
         {
-            return Fail($"{instance} has its data on {input.State.Nodes.Find(held.Node)?.Name}, and stays there");
+            return Fail($"{instance} has its data on {input.State.Nodes.Find(assignment.Node)?.Name}, and stays there");
         }
 
-        var wanted = job[To].Length == 0 ? null : input.State.Nodes.FindLiving(job[To]);
-        var destination = job[To].Length > 0 && wanted is null ? Destination.None($"there is no node {job[To]}") : input.DestinationOf(MoveJob.Bound(job, held), wanted?.Id);
+        var requested = job[To].Length == 0 ? null : input.State.Nodes.FindActive(job[To]);
+        var destination = job[To].Length > 0 && requested is null ? Destination.None($"there is no node {job[To]}") : input.DestinationOf(MoveJob.ForPlacement(job, assignment), requested?.Id);
         if (destination.Node is not { } to)
         {
-            return Fail($"{instance} cannot be assigned to another node: {destination.Problem}");
+            return Fail($"{instance} cannot be assigned to another node: {destination.Error}");
         }
 
-        if (held.Wanted)
+        if (assignment.Wanted)
         {
-            return StepResult.Wait($"stopping {instance} on its previous node") with { Instances = [input.Wish(held, JobDecision.Stop, $"job {job.Id} assigns it to another node")] };
+            return StepResult.Wait($"stopping {instance} on its previous node") with { Instances = [input.Decide(assignment, JobDecision.Stop, $"job {job.Id} assigns it to another node")] };
         }
 
-        if (!input.HasStopped(held))
+        if (!input.HasStopped(assignment))
         {
             return StepResult.Wait($"waiting until {instance} is certain to have stopped on its previous node");
         }
 
         return StepResult.Done($"{instance} is on {to.Name}, still without its data") with
             {
-                Instances = [input.Wish(held, JobDecision.Move, $"moved here without its data by job {job.Id}") with { Node = to.Id, Ports = destination.Ports, NodeChanged = to.Changed }],
+                Instances = [input.Decide(assignment, JobDecision.Move, $"moved here without its data by job {job.Id}") with { Node = to.Id, Ports = destination.Ports, NodeChanged = to.Changed }],
             };
     }
 
-    private static StepResult Fail(string message) => new(StepTurn.Fail, message);
+    private static StepResult Fail(string message) => new(StepOutcome.Fail, message);
 }

@@ -21,12 +21,12 @@ public static class RestoreJob
     public const string Empty = "empty";
 
     /// <summary>Used instead of a backup id to select the copy that the standby has from before an update.</summary>
-    public const string Kept = "kept";
+    public const string PreUpdate = "kept";
 
     private const string Restored = "restored";
     private const string Name = "restore";
     private const string Copy = "copy";
-    private const string Why = "why";
+    private const string FailureKey = "why";
     private const string Result = "result";
     private const string Emptied = "emptied";
 
@@ -34,7 +34,7 @@ public static class RestoreJob
     private const string Notice = "notice";
 
     /// <summary>Job value: the hooks that have already run on the restored data.</summary>
-    private const string Ran = "ran";
+    private const string HooksRunKey = "ran";
 
     /// <summary>The time of the pre-update copy, in cluster time.</summary>
     private const string CopyMs = "copy_ms";
@@ -42,22 +42,22 @@ public static class RestoreJob
     /// <summary>Set when the job has replaced the data for a rollback. The newer data is not put back after that.</summary>
     private const string RolledBack = "rolled_back";
 
-    private const long MsOfHour = 3_600_000;
+    private const long MsPerHour = 3_600_000;
 
-    private static readonly TimeSpan ShortPatience = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
 
     public static readonly JobKind Kind = new(Name,
     [
         new("fetch", Fetch, WorkStep.Stop),
-        new("stop", Stop, Holds: true),
-        new("put", (job, input) => WithRollback(job, input, Put(job, input, Restored)), IsFinal: true, Holds: true),
-        new("start", Start, IsFinal: true, HoldsOthers: true),
-        new("follow", Follow, IsFinal: true, HoldsOthers: true),
+        new("stop", Stop, LocksSubjects: true),
+        new("put", (job, input) => WithRollback(job, input, SwapData(job, input, Restored)), IsFinal: true, LocksSubjects: true),
+        new("start", Start, IsFinal: true, LocksOtherSubjects: true),
+        new("follow", ResetFollowers, IsFinal: true, LocksOtherSubjects: true),
 
         // These steps run only if the restore failed.
-        new("stop-again", Stop, IsFinal: true, Holds: true),
-        new("put-back", (job, input) => Put(job, input, Back), IsFinal: true, Holds: true),
+        new("stop-again", Stop, IsFinal: true, LocksSubjects: true),
+        new("put-back", (job, input) => SwapData(job, input, Back), IsFinal: true, LocksSubjects: true),
     ]);
 
     /// <summary>A job that only verifies that a backup can be restored.</summary>
@@ -66,7 +66,7 @@ public static class RestoreJob
     /// <param name="copies">The instance, or all its replicas with the primary first.</param>
     /// <param name="copy">Id of the backup.</param>
     /// <param name="isTest">True to only verify the backup.</param>
-    public static Job Of(IEnumerable<InstanceId> copies, string copy, bool isTest) => new Job
+    public static Job Create(IEnumerable<InstanceId> copies, string copy, bool isTest) => new Job
     {
         Kind = (isTest ? Verification : Kind).Name,
         Subjects = [.. copies.Select(JobRules.SubjectOf)],
@@ -78,56 +78,56 @@ public static class RestoreJob
     /// Whether the instance was recently restored, or reassigned without its data. Copies elsewhere may then be newer than its
     /// current data.
     /// </summary>
-    public static bool IsNew(ClusterState state, InstanceId instance) => state.Jobs.Values.Any(job =>
-        job.State == JobState.Done && (job.Kind == Name || job.Kind == RehomeJob.Kind.Name) && job.Subjects.Contains(JobRules.SubjectOf(instance)) && state.TimeMs - state.PastMs(job.ChangedMs) < state.Settings.LeftDataHours * MsOfHour);
+    public static bool WasRecentlyReplaced(ClusterState state, InstanceId instance) => state.Jobs.Values.Any(job =>
+        job.State == JobState.Done && (job.Kind == Name || job.Kind == RehomeJob.Kind.Name) && job.Subjects.Contains(JobRules.SubjectOf(instance)) && state.TimeMs - state.PastMs(job.ChangedMs) < state.Settings.OrphanedDataHours * MsPerHour);
 
     /// <summary>
     /// Returns the snapshot time of the pre-update copy that a job fetches. Several nodes may have such a copy, from different
     /// updates.
     /// </summary>
-    public static long MomentOf(Job job) => job.Work?.Command.Split(' ') is [_, var moment, Kept] && long.TryParse(moment, NumberStyles.None, CultureInfo.InvariantCulture, out var momentMs) ? momentMs : 0;
+    public static long SnapshotTimeOf(Job job) => job.Work?.Command.Split(' ') is [_, var snapshotTime, PreUpdate] && long.TryParse(snapshotTime, NumberStyles.None, CultureInfo.InvariantCulture, out var snapshotTimeMs) ? snapshotTimeMs : 0;
 
     /// <summary>The copy from the catalogue that a job restores. Null for all other jobs.</summary>
     public static CopySource? SourceOf(Job job) => job.Kind == Name ? CopySource.Parse(job[Copy]) : null;
 
-    private static StepResult Fetch(Job job, StepInput input) => With(job, input, held =>
+    private static StepResult Fetch(Job job, StepInput input) => WithAssignment(job, input, assignment =>
     {
-        var name = NodeOf(input, held);
+        var name = NodeOf(input, assignment);
         if (job.Work is not { } work)
         {
-            var kept = DataReturns.CopyOf(input.State, held, input.StandbyOf(held));
-            if (job[Copy] == Kept && (kept?.Node ?? held.Standby) is { } keeper && !input.Hears(keeper))
+            var kept = DataRollbackScheduler.CopyOf(input.State, assignment, input.StandbyOf(assignment));
+            if (job[Copy] == PreUpdate && (kept?.Node ?? assignment.Standby) is { } standbyNode && !input.IsResponsive(standbyNode))
             {
-                return input.Waited > ShortPatience ? StepResult.TakeBack($"the node with the standby of {held.Instance} does not answer, and may have {NameOf(job)}") : StepResult.Wait($"looking for {NameOf(job)} of {held.Instance}");
+                return input.Waited > UnresponsiveTimeout ? StepResult.RollBack($"the node with the standby of {assignment.Instance} does not answer, and may have {NameOf(job)}") : StepResult.Wait($"looking for {NameOf(job)} of {assignment.Instance}");
             }
 
-            var copy = job[Copy] == Kept ? $"{kept?.MomentMs ?? 0} {Kept}" : job[Copy];
-            return StepResult.Wait($"fetching {NameOf(job)} of {held.Instance} to {name}") with
+            var copy = job[Copy] == PreUpdate ? $"{kept?.MomentMs ?? 0} {PreUpdate}" : job[Copy];
+            return StepResult.Wait($"fetching {NameOf(job)} of {assignment.Instance} to {name}") with
             {
-                Job = job with { Work = new JobWork { Node = held.Node, Action = JobWork.Fetch, Command = $"{held.Instance} {copy}" } },
+                Job = job with { Work = new JobWork { Node = assignment.Node, Action = JobWork.Fetch, Command = $"{assignment.Instance} {copy}" } },
             };
         }
 
         return input.ResultOf(work) switch
         {
-            { State: WorkState.Done } result => StepResult.Done($"{NameOf(job)} of {held.Instance} is complete: {result.Detail}") with
+            { State: WorkState.Done } result => StepResult.Done($"{NameOf(job)} of {assignment.Instance} is complete: {result.Detail}") with
             {
-                Job = job.With(CopyMs, job[Copy] == Kept ? $"{MomentOf(job)}" : "") with { Work = null },
+                Job = job.With(CopyMs, job[Copy] == PreUpdate ? $"{SnapshotTimeOf(job)}" : "") with { Work = null },
             },
-            { State: WorkState.Failed or WorkState.Lost } failed => StepResult.TakeBack($"{NameOf(job)} of {held.Instance} cannot be used, and nothing was changed: {failed.Detail}"),
+            { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack($"{NameOf(job)} of {assignment.Instance} cannot be used, and nothing was changed: {failed.Detail}"),
             _ => StepResult.Wait(job.Message),
         };
     });
 
     /// <summary>Stops all replicas. Otherwise a follower would take over with data that is newer than the backup.</summary>
-    private static StepResult Stop(Job job, StepInput input) => With(job, input, first =>
+    private static StepResult Stop(Job job, StepInput input) => WithAssignment(job, input, first =>
     {
         var copies = job.Subjects.Select(subject => input.State.Running.Assignments.Find(JobRules.InstanceOf(subject)!.Value)).OfType<Assignment>().ToList();
         if (copies.Exists(copy => copy.Wanted))
         {
             return StepResult.Wait($"stopping {first.Instance}") with
             {
-                Instances = [.. copies.Where(copy => copy.Wanted).Select(copy => input.Wish(copy, JobDecision.Stop, $"job {job.Id} restores {first.Instance}"))],
+                Instances = [.. copies.Where(copy => copy.Wanted).Select(copy => input.Decide(copy, JobDecision.Stop, $"job {job.Id} restores {first.Instance}"))],
             };
         }
 
@@ -136,26 +136,26 @@ public static class RestoreJob
             return StepResult.Done();
         }
 
-        return job[Why].Length == 0 && input.Waited > ShortPatience && !input.Hears(running.Node)
-            ? StepResult.TakeBack($"{NodeOf(input, running)}, which has {running.Instance}, does not answer")
+        return job[FailureKey].Length == 0 && input.Waited > UnresponsiveTimeout && !input.IsResponsive(running.Node)
+            ? StepResult.RollBack($"{NodeOf(input, running)}, which has {running.Instance}, does not answer")
             : StepResult.Wait($"waiting until {running.Instance} has stopped");
     });
 
-    private static StepResult Put(Job job, StepInput input, string way) => With(job, input, held =>
+    private static StepResult SwapData(Job job, StepInput input, string mode) => WithAssignment(job, input, assignment =>
     {
         if (job.Work is not { } work)
         {
-            return StepResult.Wait(way == Restored ? $"replacing the data with {NameOf(job)}" : $"putting the previous data back: {job[Why]}") with { Job = job with { Work = WorkOf(held, way) } };
+            return StepResult.Wait(mode == Restored ? $"replacing the data with {NameOf(job)}" : $"putting the previous data back: {job[FailureKey]}") with { Job = job with { Work = WorkOf(assignment, mode) } };
         }
 
         var done = job with { Work = null };
-        var replaced = input.Replaced(held, $"job {job.Id} replaced its data");
-        return (input.ResultOf(work), way) switch
+        var replaced = input.Replaced(assignment, $"job {job.Id} replaced its data");
+        return (input.ResultOf(work), mode) switch
         {
             ({ State: WorkState.Done } result, Restored) => StepResult.Done() with { Job = done.With(Notice, result.Detail), Instances = replaced },
-            ({ State: WorkState.Done } result, _) => new StepResult(StepTurn.Fail, $"{held.Instance} has its previous data again: {job[Why]}{(result.Detail.Length > 0 ? $". {result.Detail}" : "")}") with { Job = done, Instances = replaced },
-            ({ State: WorkState.Failed or WorkState.Lost } failed, Restored) => StepResult.Done() with { Job = done.With(Why, failed.Detail), Then = "put-back" },
-            ({ State: WorkState.Failed or WorkState.Lost } failed, _) => new StepResult(StepTurn.Halt, $"the previous data of {held.Instance} could not be put back: {failed.Detail}") with { Job = done },
+            ({ State: WorkState.Done } result, _) => new StepResult(StepOutcome.Fail, $"{assignment.Instance} has its previous data again: {job[FailureKey]}{(result.Detail.Length > 0 ? $". {result.Detail}" : "")}") with { Job = done, Instances = replaced },
+            ({ State: WorkState.Failed or WorkState.Lost } failed, Restored) => StepResult.Done() with { Job = done.With(FailureKey, failed.Detail), NextStep = "put-back" },
+            ({ State: WorkState.Failed or WorkState.Lost } failed, _) => new StepResult(StepOutcome.Halt, $"the previous data of {assignment.Instance} could not be put back: {failed.Detail}") with { Job = done },
             _ => StepResult.Wait(job.Message),
         };
     });
@@ -163,7 +163,7 @@ public static class RestoreJob
     /// <summary>Adds to a successful put what it means for a rollback of the data.</summary>
     private static StepResult WithRollback(Job job, StepInput input, StepResult put)
     {
-        if (put is not { Turn: StepTurn.Done, Then: null, Job: { } next })
+        if (put is not { Outcome: StepOutcome.Done, NextStep: null, Job: { } next })
         {
             return put;
         }
@@ -176,113 +176,113 @@ public static class RestoreJob
             next = next.With(Notice, next[Notice].Length == 0 ? interval : $"{interval}. {next[Notice]}");
         }
 
-        var endsRollback = assignment.Rollback.ReturnTo > 0 || (job[Copy] == Kept && assignment.Rollback.Copy is not null);
+        var endsRollback = assignment.Rollback.ReturnTo > 0 || (job[Copy] == PreUpdate && assignment.Rollback.Copy is not null);
         if (!endsRollback)
         {
             return put with { Job = next };
         }
 
-        var returned = input.Wish(assignment, JobDecision.DataReturned, $"job {job.Id} has rolled its data back");
+        var returned = input.Decide(assignment, JobDecision.DataReturned, $"job {job.Id} has rolled its data back");
         return put with { Job = next.With(RolledBack, "yes"), Instances = [returned, .. put.Instances] };
     }
 
-    private static StepResult Start(Job job, StepInput input) => With(job, input, held =>
+    private static StepResult Start(Job job, StepInput input) => WithAssignment(job, input, assignment =>
     {
-        var (status, former) = (input.State.Running.StatusOf(held), $"the previous data is kept for a day in homes/{held.Instance}.moved-{job.Id} on {NodeOf(input, held)}{(job[Notice].Length > 0 ? $". {job[Notice]}" : "")}");
-        if (input.State.Running.Components[held.Instance.Component].Stopped)
+        var (status, oldDataText) = (input.State.Running.StatusOf(assignment), $"the previous data is kept for a day in homes/{assignment.Instance}.moved-{job.Id} on {NodeOf(input, assignment)}{(job[Notice].Length > 0 ? $". {job[Notice]}" : "")}");
+        if (input.State.Running.Components[assignment.Instance.Component].Stopped)
         {
-            return StepResult.Done() with { Job = job.With(Result, $"{held.Instance} has the data of {NameOf(job)} and is stopped, as before; {former}") };
+            return StepResult.Done() with { Job = job.With(Result, $"{assignment.Instance} has the data of {NameOf(job)} and is stopped, as before; {oldDataText}") };
         }
 
-        if (!held.Wanted && (held.Rollback.ReturnTo > 0 || DataRollbacks.AwaitsCopy(input.State.Running.Components[held.Instance.Component], held)))
+        if (!assignment.Wanted && (assignment.Rollback.ReturnTo > 0 || DataRollbacks.AwaitsCopy(input.State.Running.Components[assignment.Instance.Component], assignment)))
         {
-            var result = $"{held.Instance} has the data of {NameOf(job)} and starts when its update or rollback allows it; {former}";
+            var result = $"{assignment.Instance} has the data of {NameOf(job)} and starts when its update or rollback allows it; {oldDataText}";
             return StepResult.Done() with { Job = job.With(Result, result) };
         }
 
-        if (!input.Hears(held.Node))
+        if (!input.IsResponsive(assignment.Node))
         {
             // The instance may be serving there and accepting writes, so do not roll back. The start timeout restarts when the
             // node answers again.
-            return StepResult.Wait($"{NodeOf(input, held)}, where {held.Instance} is starting with the restored data, does not answer");
+            return StepResult.Wait($"{NodeOf(input, assignment)}, where {assignment.Instance} is starting with the restored data, does not answer");
         }
 
-        var isBad = held.Wanted && input.HasTold(held) && status?.State is InstanceState.CrashLoop or InstanceState.DataLost;
-        return input.HasTold(held) && (input.State.Running.IsServing(held) || RunOnce.IsDone(held, status)) ? Check(job, input, held, $"{held.Instance} runs with the data of {NameOf(job)}; {former}")
-            : isBad || (input.Waited > StartPatience && status?.Note != StatusNote.DeletingRemovedUsers) ? GoBack(job, $"it did not run well with the data of {NameOf(job)} ({status?.Detail ?? "its node says nothing"})")
-            : StepResult.Wait($"waits until {held.Instance} is healthy with it");
+        var hasFailed = assignment.Wanted && input.HasReported(assignment) && status?.State is InstanceState.CrashLoop or InstanceState.DataLost;
+        return input.HasReported(assignment) && (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status)) ? Check(job, input, assignment, $"{assignment.Instance} runs with the data of {NameOf(job)}; {oldDataText}")
+            : hasFailed || (input.Waited > StartTimeout && status?.Reason != StatusReason.DeletingRemovedUsers) ? StartRollback(job, $"it did not run well with the data of {NameOf(job)} ({status?.Detail ?? "its node says nothing"})")
+            : StepResult.Wait($"waits until {assignment.Instance} is healthy with it");
     });
 
     /// <summary>
     /// The hooks of a container run inside it, so it can check the restored data only now. The backup was taken between
     /// <c>freeze</c> and <c>thaw</c>, so the instance may refuse writes until <c>thaw</c> has run.
     /// </summary>
-    private static StepResult Check(Job job, StepInput input, Assignment held, string message)
+    private static StepResult Check(Job job, StepInput input, Assignment assignment, string message)
     {
-        if (HooksOf(held.Spec).Except(job[Ran].Split(' ')).FirstOrDefault() is not { } hook)
+        if (HooksOf(assignment.Spec).Except(job[HooksRunKey].Split(' ')).FirstOrDefault() is not { } hook)
         {
             return StepResult.Done() with { Job = job.With(Result, message) };
         }
 
-        var task = new JobWork { Node = held.Node, Action = JobWork.Hook, Command = hook };
-        var result = hook == HookNames.Thaw ? UserSteps.Must(job, input, task, $"the hook {hook}") : WorkStep.Do(job, input, task, $"the hook {hook}", StartPatience);
-        return result.Turn switch
+        var task = new JobWork { Node = assignment.Node, Action = JobWork.Hook, Command = hook };
+        var result = hook == HookNames.Thaw ? UserSteps.RunRequired(job, input, task, $"the hook {hook}") : WorkStep.Do(job, input, task, $"the hook {hook}", StartTimeout);
+        return result.Outcome switch
         {
-            StepTurn.Halt => GoBack(job, result.Message),
-            StepTurn.Done => StepResult.Wait(job.Message) with { Job = result.Job!.With(Ran, $"{job[Ran]} {hook}".Trim()) },
+            StepOutcome.Halt => StartRollback(job, result.Message),
+            StepOutcome.Done => StepResult.Wait(job.Message) with { Job = result.Job!.With(HooksRunKey, $"{job[HooksRunKey]} {hook}".Trim()) },
             _ => result,
         };
     }
 
     private static IEnumerable<string> HooksOf(ComponentSpec spec) => new[] { HookNames.CheckRestore, HookNames.Thaw }
-        .Where(hook => spec.Hooks.ContainsKey(hook) && !RunOnce.IsOf(spec) && (hook == HookNames.Thaw || spec.Programs.Any(program => program.Image is not null && (spec.Parts.Count == 0 || program.Name == spec.Hooks[hook].Part))));
+        .Where(hook => spec.Hooks.ContainsKey(hook) && !RunOnce.AppliesTo(spec) && (hook == HookNames.Thaw || spec.ProcessSpecs.Any(process => process.Image is not null && (spec.Parts.Count == 0 || process.Name == spec.Hooks[hook].Part))));
 
-    private static StepResult GoBack(Job job, string why) => job[RolledBack].Length > 0
-        ? new StepResult(StepTurn.Fail, $"the data was rolled back, but {why}. {job[Notice]}")
-        : StepResult.Done() with { Job = (job with { Work = null }).With(Why, why), Then = "stop-again" };
+    private static StepResult StartRollback(Job job, string reason) => job[RolledBack].Length > 0
+        ? new StepResult(StepOutcome.Fail, $"the data was rolled back, but {reason}. {job[Notice]}")
+        : StepResult.Done() with { Job = (job with { Work = null }).With(FailureKey, reason), NextStep = "stop-again" };
 
     /// <summary>
     /// A follower with newer data than its primary could take over with that data, or fail to replicate. It stays stopped until
     /// its data has been set aside.
     /// </summary>
-    private static StepResult Follow(Job job, StepInput input)
+    private static StepResult ResetFollowers(Job job, StepInput input)
     {
         var at = int.TryParse(job[Emptied], CultureInfo.InvariantCulture, out var number) ? number : 1;
         if (at >= job.Subjects.Length)
         {
-            return new StepResult(StepTurn.End, job[Result]);
+            return new StepResult(StepOutcome.End, job[Result]);
         }
 
         var next = (job with { Work = null }).With(Emptied, (at + 1).ToString(CultureInfo.InvariantCulture));
-        if (input.State.Running.Assignments.Find(JobRules.InstanceOf(job.Subjects[at])!.Value) is not { } copy || input.IsGone(copy.Node))
+        if (input.State.Running.Assignments.Find(JobRules.InstanceOf(job.Subjects[at])!.Value) is not { } copy || input.IsRemoved(copy.Node))
         {
             return StepResult.Wait(job.Message) with { Job = next };
         }
 
-        var result = WorkStep.Do(job, input, WorkOf(copy, Empty), $"the reset of {copy.Instance}", StartPatience);
-        return result.Turn == StepTurn.Done ? StepResult.Wait($"{copy.Instance} replicates from scratch") with { Job = next } : result;
+        var result = WorkStep.Do(job, input, WorkOf(copy, Empty), $"the reset of {copy.Instance}", StartTimeout);
+        return result.Outcome == StepOutcome.Done ? StepResult.Wait($"{copy.Instance} replicates from scratch") with { Job = next } : result;
     }
 
     private static string NameOf(Job job) => job[Copy] switch
     {
-        Kept => "the copy from before the update",
+        PreUpdate => "the copy from before the update",
         _ when SourceOf(job) is { } source => $"copy {source.Id}",
         var backup => $"backup {backup[..8]}",
     };
 
-    private static JobWork WorkOf(Assignment held, string way) => new() { Node = held.Node, Action = JobWork.Put, Command = $"{way} {held.Instance}" };
+    private static JobWork WorkOf(Assignment assignment, string mode) => new() { Node = assignment.Node, Action = JobWork.Put, Command = $"{mode} {assignment.Instance}" };
 
-    private static StepResult With(Job job, StepInput input, Func<Assignment, StepResult> step)
+    private static StepResult WithAssignment(Job job, StepInput input, Func<Assignment, StepResult> step)
     {
-        if (JobRules.InstanceOf(job.Subjects[0]) is not { } instance || input.State.Running.Assignments.Find(instance) is not { } held)
+        if (JobRules.InstanceOf(job.Subjects[0]) is not { } instance || input.State.Running.Assignments.Find(instance) is not { } assignment)
         {
-            return new StepResult(StepTurn.Fail, $"{job.Subjects[0]} no longer exists");
+            return new StepResult(StepOutcome.Fail, $"{job.Subjects[0]} no longer exists");
         }
 
-        return input.IsGone(held.Node)
-            ? new StepResult(StepTurn.Fail, $"node {NodeOf(input, held)}, which had {instance}, was removed from the cluster; 'pryvd backup restore {instance.First}' starts again on another node")
-            : step(held);
+        return input.IsRemoved(assignment.Node)
+            ? new StepResult(StepOutcome.Fail, $"node {NodeOf(input, assignment)}, which had {instance}, was removed from the cluster; 'pryvd backup restore {instance.First}' starts again on another node")
+            : step(assignment);
     }
 
-    private static string NodeOf(StepInput input, Assignment held) => input.State.Nodes.Find(held.Node)?.Name ?? held.Node.Value;
+    private static string NodeOf(StepInput input, Assignment assignment) => input.State.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value;
 }

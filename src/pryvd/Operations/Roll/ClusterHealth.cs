@@ -7,48 +7,48 @@ namespace Pryvd.Operations;
 internal static class ClusterHealth
 {
     /// <summary>Describes what must become healthy first, or returns null if everything is healthy.</summary>
-    public static string? Trouble(StepInput input)
+    public static string? FindBlocker(StepInput input)
     {
         var state = input.State;
-        var away = state.Nodes.Living.FirstOrDefault(node => !input.Hears(node.Id) && (!node.Member.IsNone || state.Running.Assignments.On(node.Id).Any()));
-        return away is not null
-            ? $"waiting for an answer from {away.Name}, which {(away.Member.IsNone ? "has instances" : "may vote")}{((away.Trouble?.Text ?? DiskCopies.Advice(away)) is { } advice ? $". {advice}" : $"; if it is permanently lost: 'pryvd node decommission {away.Name}'")}"
-            : state.Running.Components.Values.Where(component => component is { Stopped: false, Deleting: false } && !input.Ignored.Contains(component.Name)).Select(component => TroubleOf(input, component)).FirstOrDefault(trouble => trouble is not null);
+        var unresponsive = state.Nodes.Active.FirstOrDefault(node => !input.IsResponsive(node.Id) && (!node.Member.IsNone || state.Running.Assignments.On(node.Id).Any()));
+        return unresponsive is not null
+            ? $"waiting for an answer from {unresponsive.Name}, which {(unresponsive.Member.IsNone ? "has instances" : "may vote")}{((unresponsive.Condition?.Text ?? DiskCopies.Advice(unresponsive)) is { } advice ? $". {advice}" : $"; if it is permanently lost: 'pryvd node decommission {unresponsive.Name}'")}"
+            : state.Running.Components.Values.Where(component => component is { Stopped: false, Deleting: false } && !input.Ignored.Contains(component.Name)).Select(component => BlockerOf(input, component)).FirstOrDefault(blocker => blocker is not null);
     }
 
     /// <summary>Describes what must become healthy on one node, or returns null if everything on it is healthy.</summary>
-    public static string? Trouble(StepInput input, Node node) => !input.Hears(node.Id)
+    public static string? FindBlocker(StepInput input, Node node) => !input.IsResponsive(node.Id)
         ? $"waiting until {node.Name} answers and has caught up"
-        : input.State.Running.Assignments.On(node.Id).Where(held => held.Wanted && !input.Ignored.Contains(held.Instance.Component)).Select(held => TroubleOf(input, held)).FirstOrDefault(trouble => trouble is not null);
+        : input.State.Running.Assignments.On(node.Id).Where(assignment => assignment.Wanted && !input.Ignored.Contains(assignment.Instance.Component)).Select(assignment => BlockerOf(input, assignment)).FirstOrDefault(blocker => blocker is not null);
 
-    private static string? TroubleOf(StepInput input, Component component)
+    private static string? BlockerOf(StepInput input, Component component)
     {
-        var there = input.State.Running.Assignments.Of(component.Name).ToList();
+        var assignments = input.State.Running.Assignments.ForComponent(component.Name).ToList();
         if (component.Spec.Schedule is not null)
         {
             return null;
         }
 
-        if (there.Count < component.Spec.Copies)
+        if (assignments.Count < component.Spec.Copies)
         {
             return $"waiting until all {component.Spec.Copies} instances of {component.Name} have a node; 'pryvd component show {component.Name}' shows them";
         }
 
-        return there.Any(held => !held.Wanted || held.SpecVersion != component.Version)
+        return assignments.Any(assignment => !assignment.Wanted || assignment.SpecVersion != component.Version)
             ? $"waiting until no instance of {component.Name} is being moved or updated"
-            : there.Select(held => TroubleOf(input, held)).FirstOrDefault(trouble => trouble is not null);
+            : assignments.Select(assignment => BlockerOf(input, assignment)).FirstOrDefault(blocker => blocker is not null);
     }
 
-    private static string? TroubleOf(StepInput input, Assignment held)
+    private static string? BlockerOf(StepInput input, Assignment assignment)
     {
-        var status = input.State.Running.StatusOf(held);
-        if (!input.HasTold(held))
+        var status = input.State.Running.StatusOf(assignment);
+        if (!input.HasReported(assignment))
         {
-            return $"waiting for a report on {held.Instance}";
+            return $"waiting for a report on {assignment.Instance}";
         }
 
-        return input.State.Running.IsWell(held) || RunOnce.HasGivenUp(held, status)
+        return input.State.Running.IsHealthyAndCurrent(assignment) || RunOnce.HasFailedPermanently(assignment, status)
             ? null
-            : $"waiting until {held.Instance} is healthy; it is {(status?.State ?? InstanceState.Pending).Word()}, and 'pryvd component explain {held.Instance}' shows why";
+            : $"waiting until {assignment.Instance} is healthy; it is {(status?.State ?? InstanceState.Pending).Word()}, and 'pryvd component explain {assignment.Instance}' shows why";
     }
 }

@@ -11,9 +11,9 @@ namespace Pryvd.Operations;
 /// <summary>Turns a request for a rolling update of machines into a job.</summary>
 internal static class RollRequest
 {
-    private const int MostCharacters = 8_192;
+    private const int MaxCommandLength = 8_192;
 
-    public static readonly StartRequest<RollNodesRequest> Start = new("/pryv.v1.Jobs/RollNodes", "node roll", SubjectOf, JobOf);
+    public static readonly OperationRequest<RollNodesRequest> Start = new("/pryv.v1.Jobs/RollNodes", "node roll", SubjectOf, CreateJob);
 
     private static string SubjectOf(RollNodesRequest request)
     {
@@ -22,18 +22,18 @@ internal static class RollRequest
             throw Errors.Invalid("Specify what to do on each node: a command, a reboot, or both.");
         }
 
-        if (request.Run.Length > MostCharacters || request.Run.Contains('\0', StringComparison.Ordinal))
+        if (request.Run.Length > MaxCommandLength || request.Run.Contains('\0', StringComparison.Ordinal))
         {
-            throw Errors.Invalid($"The command has {request.Run.Length} characters; at most {MostCharacters} are allowed, and no NUL character. Put a longer command into a script on the nodes.");
+            throw Errors.Invalid($"The command has {request.Run.Length} characters; at most {MaxCommandLength} are allowed, and no NUL character. Put a longer command into a script on the nodes.");
         }
 
         return $"nodes: {(request.Run.Length > 0 ? request.Run : "reboot")}";
     }
 
-    private static Job JobOf(ClusterState state, RollNodesRequest request)
+    private static Job CreateJob(ClusterState state, RollNodesRequest request)
     {
         _ = SubjectOf(request);
-        var nodes = state.Nodes.Living.Where(node => node.State is not (NodeState.Commissioning or NodeState.Decommissioning) && HasAll(node, request.Tags))
+        var nodes = state.Nodes.Active.Where(node => node.State is not (NodeState.Commissioning or NodeState.Decommissioning) && HasAllTags(node, request.Tags))
             .Select(node => node.Name).Order(StringComparer.Ordinal).ToList();
         if (nodes.Count == 0)
         {
@@ -46,9 +46,9 @@ internal static class RollRequest
         }
 
         return nodes.Count < Limits.JobSubjects
-            ? RollJob.Of(nodes, request.Run, request.Reboot, request.Approve, request.Ignore)
+            ? RollJob.Create(nodes, request.Run, request.Reboot, request.Approve, request.Ignore)
             : throw Errors.Invalid($"{nodes.Count} nodes are too many for one job (the limit is {Limits.JobSubjects - 1}); select some of them by their tags.");
     }
 
-    public static bool HasAll(Node node, IEnumerable<KeyValuePair<string, string>> tags) => tags.All(tag => Stays.TagOf(node, tag.Key) == tag.Value);
+    public static bool HasAllTags(Node node, IEnumerable<KeyValuePair<string, string>> tags) => tags.All(tag => DataResidency.TagOf(node, tag.Key) == tag.Value);
 }

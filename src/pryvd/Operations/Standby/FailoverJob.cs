@@ -28,7 +28,7 @@ public static class FailoverJob
     private const string FailedOver = "instance";
 
     private const string To = "to";
-    private const string Moment = "moment_ms";
+    private const string SnapshotTimeKey = "moment_ms";
     private const string AgeMs = "age_ms";
     private const string MachineOff = "machine_off";
 
@@ -40,12 +40,12 @@ public static class FailoverJob
     /// <summary>When a clean shutdown stopped the instance; absent if its node failed.</summary>
     private const string ShutdownMs = "shutdown_ms";
 
-    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
 
-    public static readonly JobKind Kind = new(Name, [new("check", Check), new("take", Take, WorkStep.End, Holds: true), new("start", Start, IsFinal: true)]);
+    public static readonly JobKind Kind = new(Name, [new("check", Check), new("take", Promote, WorkStep.End, LocksSubjects: true), new("start", Start, IsFinal: true)]);
 
     /// <param name="machineOff">Whether an operator has confirmed that the instance's previous machine is switched off.</param>
-    public static Job Of(InstanceId instance, bool machineOff) => new Job
+    public static Job Create(InstanceId instance, bool machineOff) => new Job
     {
         Kind = Name,
         Subjects = [JobRules.SubjectOf(instance)],
@@ -53,150 +53,150 @@ public static class FailoverJob
         Step = Kind.Steps[0].Name,
     }.With(MachineOff, machineOff ? "yes" : "");
 
-    public static bool IsUnderWay(ClusterState state, Assignment held) =>
-        state.Jobs.Values.Any(job => job.IsOpen && job.Kind == Name && job.Subjects[0] == JobRules.SubjectOf(held.Instance));
+    public static bool IsUnderWay(ClusterState state, Assignment assignment) =>
+        state.Jobs.Values.Any(job => job.IsOpen && job.Kind == Name && job.Subjects[0] == JobRules.SubjectOf(assignment.Instance));
 
     /// <summary>The time of the standby that the job gave to its instance; 0 for other jobs, and before that step.</summary>
-    public static long MomentOf(Job job) => job.Kind == Name ? Number(job[Moment]) : 0;
+    public static long MomentOf(Job job) => job.Kind == Name ? Number(job[SnapshotTimeKey]) : 0;
 
     /// <summary>Returns the reason why an instance cannot fail over to its standby, or null if it can.</summary>
     /// <param name="copy">The reported status of the standby.</param>
-    private static string? Problem(ClusterState state, Assignment held, StandbyCopy? copy)
+    private static string? FindError(ClusterState state, Assignment assignment, StandbyCopy? copy)
     {
-        var (home, keeper) = (state.Nodes.Find(held.Node), held.Standby is { } id ? state.Nodes.Find(id) : null);
-        if (held.Standby is null)
+        var (home, standbyNode) = (state.Nodes.Find(assignment.Node), assignment.Standby is { } id ? state.Nodes.Find(id) : null);
+        if (assignment.Standby is null)
         {
-            return $"{held.Instance} has no standby; 'pryvd backup restore {held.Instance}' restores its last backup";
+            return $"{assignment.Instance} has no standby; 'pryvd backup restore {assignment.Instance}' restores its last backup";
         }
 
-        if (IsThere(state, held))
+        if (IsHomeAvailable(state, assignment))
         {
-            return $"{held.Instance} has its data on node {home!.Name}, which answers, and would lose its latest writes. 'pryvd component move {held.Instance} --to {keeper?.Name}' moves it with all its data";
+            return $"{assignment.Instance} has its data on node {home!.Name}, which answers, and would lose its latest writes. 'pryvd component move {assignment.Instance} --to {standbyNode?.Name}' moves it with all its data";
         }
 
-        if (keeper is null or { IsGone: true } or { IsSilent: true })
+        if (standbyNode is null or { IsRemoved: true } or { IsUnresponsive: true })
         {
-            return $"node {keeper?.Name ?? held.Standby.Value.Value}, which has the standby of {held.Instance}, does not answer either";
+            return $"node {standbyNode?.Name ?? assignment.Standby.Value.Value}, which has the standby of {assignment.Instance}, does not answer either";
         }
 
-        return copy is { IsWhole: true }
+        return copy is { IsComplete: true }
             ? null
-            : $"node {keeper.Name} has no complete copy of {held.Instance} yet{(copy is { Problem.Length: > 0 } ? $": {copy.Problem}" : "")}";
+            : $"node {standbyNode.Name} has no complete copy of {assignment.Instance} yet{(copy is { Error.Length: > 0 } ? $": {copy.Error}" : "")}";
     }
 
-    private static bool IsThere(ClusterState state, Assignment held) => state.Nodes.Find(held.Node) is { IsGone: false, State: not NodeState.Dead } && held.HomeFrom == 0 && !HasLost(state, held);
+    private static bool IsHomeAvailable(ClusterState state, Assignment assignment) => state.Nodes.Find(assignment.Node) is { IsRemoved: false, State: not NodeState.Dead } && assignment.HomeFrom == 0 && !HasLostData(state, assignment);
 
-    private static bool HasLost(ClusterState state, Assignment held) => state.Running.StatusOf(held) is { State: InstanceState.DataLost };
+    private static bool HasLostData(ClusterState state, Assignment assignment) => state.Running.StatusOf(assignment) is { State: InstanceState.DataLost };
 
     /// <summary>
     /// A machine that is only partitioned keeps running instances without a lease, and does not learn that another node has taken
     /// over (invariant 7).
     /// </summary>
-    private static string? RunProblem(Job job, ClusterState state, Assignment held) =>
-        held is { Spec.Exclusive: true, IsLeased: false } && job[MachineOff].Length == 0 && state.Nodes.Find(held.Node) is { IsGone: false, State: NodeState.Dead } home
-            && !HasLost(state, held)
-            ? $"node {home.Name} does not answer, but its machine may still run {held.Instance}, and both copies would write. Switch that machine off, and confirm it with --machine-off" : null;
+    private static string? FindFencingError(Job job, ClusterState state, Assignment assignment) =>
+        assignment is { Spec.Exclusive: true, IsLeased: false } && job[MachineOff].Length == 0 && state.Nodes.Find(assignment.Node) is { IsRemoved: false, State: NodeState.Dead } home
+            && !HasLostData(state, assignment)
+            ? $"node {home.Name} does not answer, but its machine may still run {assignment.Instance}, and both copies would write. Switch that machine off, and confirm it with --machine-off" : null;
 
     private static StepResult Check(Job job, StepInput input)
     {
         var instance = MoveJob.InstanceOf(job);
-        if (input.State.Running.Assignments.Find(instance) is not { } held)
+        if (input.State.Running.Assignments.Find(instance) is not { } assignment)
         {
             return Fail($"there is no {instance}; 'pryvd component list' shows what there is");
         }
 
-        var isReplaced = input.StandbyOf(held) is { IsWhole: true } copy && copy.Lineage != held.History.Lineage;
+        var isReplaced = input.StandbyOf(assignment) is { IsComplete: true } copy && copy.Lineage != assignment.History.Lineage;
         if (isReplaced && job[ByItself].Length > 0)
         {
             return Fail($"the standby of {instance} is from before its data was replaced");
         }
 
-        job = job.With(Lineage, held.History.Lineage.ToString(CultureInfo.InvariantCulture)).With(Replaced, isReplaced ? "yes" : "");
-        return (Problem(input.State, held, input.StandbyOf(held)) ?? RunProblem(job, input.State, held)) is { } problem ? Fail(problem)
-            : StepResult.Done() with { Job = job.With(Job.From, input.State.Nodes.Find(held.Node)?.Name ?? held.Node.Value).With(To, input.State.Nodes.Find(held.Standby!.Value)!.Name).With(Lost, HasLost(input.State, held) ? "yes" : "") };
+        job = job.With(Lineage, assignment.History.Lineage.ToString(CultureInfo.InvariantCulture)).With(Replaced, isReplaced ? "yes" : "");
+        return (FindError(input.State, assignment, input.StandbyOf(assignment)) ?? FindFencingError(job, input.State, assignment)) is { } error ? Fail(error)
+            : StepResult.Done() with { Job = job.With(Job.From, input.State.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value).With(To, input.State.Nodes.Find(assignment.Standby!.Value)!.Name).With(Lost, HasLostData(input.State, assignment) ? "yes" : "") };
     }
 
-    private static StepResult Take(Job job, StepInput input)
+    private static StepResult Promote(Job job, StepInput input)
     {
-        if (input.State.Running.Assignments.Find(MoveJob.InstanceOf(job)) is not { } held || input.State.Nodes.FindLiving(job[To]) is not { } keeper || held.Standby != keeper.Id)
+        if (input.State.Running.Assignments.Find(MoveJob.InstanceOf(job)) is not { } assignment || input.State.Nodes.FindActive(job[To]) is not { } standbyNode || assignment.Standby != standbyNode.Id)
         {
-            return StepResult.TakeBack($"the instance no longer exists, or {job[To]} no longer has its standby");
+            return StepResult.RollBack($"the instance no longer exists, or {job[To]} no longer has its standby");
         }
 
-        if (input.IsBeingRemoved(held))
+        if (input.IsBeingRemoved(assignment))
         {
-            return StepResult.TakeBack($"{held.Instance} is being removed");
+            return StepResult.RollBack($"{assignment.Instance} is being removed");
         }
 
-        if (keeper.State == NodeState.Dead)
+        if (standbyNode.State == NodeState.Dead)
         {
-            return StepResult.TakeBack($"node {keeper.Name}, which keeps the standby of {held.Instance}, is dead");
+            return StepResult.RollBack($"node {standbyNode.Name}, which keeps the standby of {assignment.Instance}, is dead");
         }
 
-        if (held.History.Lineage != Number(job[Lineage]))
+        if (assignment.History.Lineage != Number(job[Lineage]))
         {
-            return StepResult.TakeBack($"the data of {held.Instance} was replaced after this failover began");
+            return StepResult.RollBack($"the data of {assignment.Instance} was replaced after this failover began");
         }
 
-        if (held.Wanted || job[Lost].Length == 0)
+        if (assignment.Wanted || job[Lost].Length == 0)
         {
-            if (IsThere(input.State, held))
+            if (IsHomeAvailable(input.State, assignment))
             {
-                return StepResult.TakeBack($"node {job[Job.From]} answers again, and {held.Instance} continues there with all its data");
+                return StepResult.RollBack($"node {job[Job.From]} answers again, and {assignment.Instance} continues there with all its data");
             }
 
-            if (RunProblem(job, input.State, held) is { } problem)
+            if (FindFencingError(job, input.State, assignment) is { } error)
             {
-                return StepResult.TakeBack(problem);
+                return StepResult.RollBack(error);
             }
         }
 
-        if (held.Wanted)
+        if (assignment.Wanted)
         {
-            return StepResult.Wait($"stopping {held.Instance} on {job[Job.From]}") with
+            return StepResult.Wait($"stopping {assignment.Instance} on {job[Job.From]}") with
             {
-                Job = job.With(ShutdownMs, $"{CleanShutdown.StoppedAtMs(input.State, held)}"),
-                Instances = [input.Wish(held, JobDecision.Stop, $"job {job.Id} fails it over to its standby on node {keeper.Name}")],
+                Job = job.With(ShutdownMs, $"{CleanShutdown.StoppedAtMs(input.State, assignment)}"),
+                Instances = [input.Decide(assignment, JobDecision.Stop, $"job {job.Id} fails it over to its standby on node {standbyNode.Name}")],
             };
         }
 
-        if (!input.HasEnded(held) && !input.HasStopped(held))
+        if (!input.IsFenced(assignment) && !input.HasStopped(assignment))
         {
-            return StepResult.Wait($"waiting until {held.Instance} is certain to have stopped on {job[Job.From]}");
+            return StepResult.Wait($"waiting until {assignment.Instance} is certain to have stopped on {job[Job.From]}");
         }
 
         if (job.Work is not { } work)
         {
-            return StepResult.Wait($"waiting for {keeper.Name}") with { Job = job with { Work = new JobWork { Node = keeper.Id, Action = JobWork.Take } } };
+            return StepResult.Wait($"waiting for {standbyNode.Name}") with { Job = job with { Work = new JobWork { Node = standbyNode.Id, Action = JobWork.Take } } };
         }
 
         return input.ResultOf(work) switch
         {
-            { State: WorkState.Done } taken => Give(job, input, held, keeper, taken.Detail),
-            { State: WorkState.Failed or WorkState.Lost } failed => StepResult.TakeBack($"the standby on {keeper.Name} cannot be used: {failed.Detail}"),
-            _ => StepResult.Wait($"waiting for {keeper.Name}{(input.Hears(keeper.Id) ? "" : ", which does not answer")}"),
+            { State: WorkState.Done } taken => Reassign(job, input, assignment, standbyNode, taken.Detail),
+            { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack($"the standby on {standbyNode.Name} cannot be used: {failed.Detail}"),
+            _ => StepResult.Wait($"waiting for {standbyNode.Name}{(input.IsResponsive(standbyNode.Id) ? "" : ", which does not answer")}"),
         };
     }
 
-    /// <param name="moment">The snapshot time of the data, as reported by the standby node.</param>
-    private static StepResult Give(Job job, StepInput input, Assignment held, Node keeper, string moment)
+    /// <param name="snapshotTime">The snapshot time of the data, as reported by the standby node.</param>
+    private static StepResult Reassign(Job job, StepInput input, Assignment assignment, Node standbyNode, string snapshotTime)
     {
-        var destination = input.DestinationOf(held, keeper.Id);
+        var destination = input.DestinationOf(assignment, standbyNode.Id);
         if (destination.Node is null)
         {
-            return StepResult.Wait(destination.Problem);
+            return StepResult.Wait(destination.Error);
         }
 
-        var next = (job with { Work = null }).With(FailedOver, $"{held.Instance}").With(Moment, moment).With(AgeMs, $"{Math.Max(0, input.NowMs - Number(moment))}");
-        return StepResult.Done($"starting {held.Instance} on {keeper.Name} {DataOf(next)}") with
+        var next = (job with { Work = null }).With(FailedOver, $"{assignment.Instance}").With(SnapshotTimeKey, snapshotTime).With(AgeMs, $"{Math.Max(0, input.NowMs - Number(snapshotTime))}");
+        return StepResult.Done($"starting {assignment.Instance} on {standbyNode.Name} {DescribeData(next)}") with
         {
             Job = next,
-            Instances = [input.Wish(held, JobDecision.Move, $"went on with its standby by job {job.Id}, {DataOf(next)}. {LostWrites(next)}") with
+            Instances = [input.Decide(assignment, JobDecision.Move, $"went on with its standby by job {job.Id}, {DescribeData(next)}. {LostWrites(next)}") with
             {
-                Node = keeper.Id,
+                Node = standbyNode.Id,
                 Ports = destination.Ports,
-                NodeChanged = keeper.Changed,
-                CopyMomentMs = held.Rollback.Copy is null ? 0 : Number(moment),
+                NodeChanged = standbyNode.Changed,
+                CopyMomentMs = assignment.Rollback.Copy is null ? 0 : Number(snapshotTime),
             }],
         };
     }
@@ -204,37 +204,37 @@ public static class FailoverJob
     private static StepResult Start(Job job, StepInput input)
     {
         var instance = MoveJob.InstanceOf(job);
-        if (input.State.Running.Assignments.Find(instance) is not { } held || held.HomeJob != job.Id)
+        if (input.State.Running.Assignments.Find(instance) is not { } assignment || assignment.HomeJob != job.Id)
         {
-            return new StepResult(StepTurn.End, $"{instance} was assigned to {job[To]}, but has been changed since");
+            return new StepResult(StepOutcome.End, $"{instance} was assigned to {job[To]}, but has been changed since");
         }
 
-        if (input.State.Running.IsServing(held) && FrozenUsers.Thaw(job, input, held, MomentOf(job)) is { } thawing)
+        if (input.State.Running.IsServing(assignment) && FrozenUsers.Thaw(job, input, assignment, MomentOf(job)) is { } thawing)
         {
             return thawing;
         }
 
-        var status = input.State.Running.StatusOf(held);
-        var former = $"{LostWrites(job)}. What {job[Job.From]} had is put aside there when it comes back, in homes/{instance}.moved-{job.Id}";
-        if (!held.Wanted)
+        var status = input.State.Running.StatusOf(assignment);
+        var oldDataText = $"{LostWrites(job)}. What {job[Job.From]} had is put aside there when it comes back, in homes/{instance}.moved-{job.Id}";
+        if (!assignment.Wanted)
         {
-            return StepResult.Done($"{instance} is on {job[To]} {DataOf(job)}, and is stopped. {former}");
+            return StepResult.Done($"{instance} is on {job[To]} {DescribeData(job)}, and is stopped. {oldDataText}");
         }
 
-        if (input.State.Running.IsServing(held) || RunOnce.IsDone(held, status))
+        if (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status))
         {
-            return StepResult.Done($"{instance} runs on {job[To]} {DataOf(job)}. {former}");
+            return StepResult.Done($"{instance} runs on {job[To]} {DescribeData(job)}. {oldDataText}");
         }
 
-        return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartPatience
-            ? Fail($"{instance} is on {job[To]} {DataOf(job)}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. {former}")
+        return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartTimeout
+            ? Fail($"{instance} is on {job[To]} {DescribeData(job)}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. {oldDataText}")
             : StepResult.Wait(job.Message);
     }
 
     /// <summary>Returns null unless the job is a failover that has happened and may have lost writes.</summary>
     public static (InstanceId Instance, string Text)? DescribeLoss(Job job)
     {
-        var (snapshotMs, shutdownMs) = (Number(job[Moment]), Number(job[ShutdownMs]));
+        var (snapshotMs, shutdownMs) = (Number(job[SnapshotTimeKey]), Number(job[ShutdownMs]));
         if (job.Kind != Name || !InstanceId.TryParse(job[FailedOver], out var instance) || (shutdownMs > 0 && snapshotMs >= shutdownMs))
         {
             return null;
@@ -243,8 +243,8 @@ public static class FailoverJob
         return (instance, $"{instance} failed over from {job[Job.From]} to {job[To]}. {LostWrites(job)}");
     }
 
-    private static string DataOf(Job job) => string.Create(
-        CultureInfo.InvariantCulture, $"with its data of {DateTimeOffset.FromUnixTimeMilliseconds(Number(job[Moment])):yyyy-MM-dd HH:mm:ss} UTC, {Age.Of(Number(job[AgeMs]))} old")
+    private static string DescribeData(Job job) => string.Create(
+        CultureInfo.InvariantCulture, $"with its data of {DateTimeOffset.FromUnixTimeMilliseconds(Number(job[SnapshotTimeKey])):yyyy-MM-dd HH:mm:ss} UTC, {Age.Format(Number(job[AgeMs]))} old")
         + (job[Replaced].Length > 0 ? ", from before its data was replaced" : "");
 
     private static long Number(string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
@@ -252,7 +252,7 @@ public static class FailoverJob
     /// <summary>The interval ends at the shutdown. After a failure only its upper bound is known, the time of the failover.</summary>
     private static string LostWrites(Job job)
     {
-        var (fromMs, shutdownMs) = (Number(job[Moment]), Number(job[ShutdownMs]));
+        var (fromMs, shutdownMs) = (Number(job[SnapshotTimeKey]), Number(job[ShutdownMs]));
         if (shutdownMs > 0 && fromMs >= shutdownMs)
         {
             return "No write is lost";
@@ -262,5 +262,5 @@ public static class FailoverJob
         return $"Writes between {ClusterTimeText.Format(fromMs)} and {ClusterTimeText.Format(toMs)} are lost";
     }
 
-    private static StepResult Fail(string message) => new(StepTurn.Fail, message);
+    private static StepResult Fail(string message) => new(StepOutcome.Fail, message);
 }

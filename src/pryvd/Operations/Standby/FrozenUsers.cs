@@ -17,12 +17,12 @@ public static class FrozenUsers
     /// <summary>The user whom a failover is thawing; null for other jobs.</summary>
     public static UserMove? Read(Job job) => job[User].Length == 0
         ? null
-        : new UserMove(job[User], MoveJob.InstanceOf(job), MoveJob.InstanceOf(job), "", IsLast: false);
+        : new UserMove(job[User], MoveJob.InstanceOf(job), MoveJob.InstanceOf(job), "", IsFinalPass: false);
 
     /// <summary>The next change of the failover job; null when no user is left to thaw.</summary>
     public static StepResult? Thaw(Job failover, StepInput input, Assignment assignment, long standbyMs)
     {
-        if (CommandVersions.Behind(input.State, CommandVersions.Fifth) is not null)
+        if (CommandVersions.FindNodeBehind(input.State, CommandVersions.Fifth) is not null)
         {
             return null;
         }
@@ -34,8 +34,8 @@ public static class FrozenUsers
             return null;
         }
 
-        var result = UserSteps.Must(failover.With(User, UserOf(earlier)!.User), input, HookNames.Thaw, assignment.Instance);
-        if (result.Turn != StepTurn.Done)
+        var result = UserSteps.RunRequired(failover.With(User, UserOf(earlier)!.User), input, HookNames.Thaw, assignment.Instance);
+        if (result.Outcome != StepOutcome.Done)
         {
             return result;
         }

@@ -24,7 +24,7 @@ public static class StandbySchedule
 
     /// <summary>Whether a regular round may start. Rounds continue during the long steps of jobs, so the standby stays recent.</summary>
     public static bool MayCopy(ClusterState state, Assignment assignment) =>
-        state.Nodes.Find(assignment.Node) is { IsGone: false, IsSilent: false }
+        state.Nodes.Find(assignment.Node) is { IsRemoved: false, IsUnresponsive: false }
         && (JobRules.OpenJobOn(state, assignment.Instance) is not { } job || AllowsRounds(job, assignment));
 
     /// <summary>When the instance was recorded as stopped, in cluster time; null if it may be running.</summary>
@@ -35,7 +35,7 @@ public static class StandbySchedule
     /// The version for which the next complete round is kept as the pre-update copy; null if none is wanted now. The caller
     /// passes the state from before that round.
     /// </summary>
-    public static long? VersionToKeep(ClusterState state, Assignment assignment, KeptCopy? kept)
+    public static long? VersionToKeep(ClusterState state, Assignment assignment, PreUpdateSnapshot? kept)
     {
         if (state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { } component
             || DataRollbacks.IsCopyFor(assignment, component.Version, kept))
@@ -45,7 +45,7 @@ public static class StandbySchedule
 
         if (!DataRollbacks.AreRecorded(state))
         {
-            return Standbys.AreKept(component, assignment) ? component.Version : null;
+            return Standbys.NeedsPreUpdateCopy(component, assignment) ? component.Version : null;
         }
 
         // The version in the status shows that the node has obeyed this stop, and not an earlier one.
@@ -57,7 +57,7 @@ public static class StandbySchedule
     /// <summary>Whether an update is waiting for the next round.</summary>
     public static bool IsAwaitedByUpdate(ClusterState state, Assignment assignment, StandbyCopy? standby)
     {
-        if (VersionToKeep(state, assignment, standby?.Kept) is not null)
+        if (VersionToKeep(state, assignment, standby?.PreUpdate) is not null)
         {
             return true;
         }
@@ -68,16 +68,16 @@ public static class StandbySchedule
 
     /// <summary>Whether the copy is of an earlier lineage or term, so that no failover is automatic before the next round.</summary>
     public static bool IsAwaitedByFailover(ClusterState state, Assignment assignment, StandbyCopy? standby) =>
-        standby is { IsWhole: true } && !CopyPolicy.IsCurrent(assignment, standby) && Standbys.EachMs(state.Settings, assignment.Spec) > 0;
+        standby is { IsComplete: true } && !CopyPolicy.IsCurrent(assignment, standby) && Standbys.IntervalMs(state.Settings, assignment.Spec) > 0;
 
     /// <summary>Whether a new pre-update copy replaces the previous one. Until 0.6 the standby node may have to decide that.</summary>
     public static bool ReplacesKeptCopy(ClusterState state, Assignment assignment) =>
         DataRollbacks.AreRecorded(state)
-        || state.Running.Versions.Find(assignment.Instance.Component, assignment.SpecVersion) is not { Fate: not VersionFate.Ran };
+        || state.Running.Versions.Find(assignment.Instance.Component, assignment.SpecVersion) is not { Fate: not VersionOutcome.Ran };
 
     /// <summary>How long the last pass of a round may take. Holding an instance that is not running delays nobody.</summary>
     public static TimeSpan MaxHold(ClusterState state, bool isRunning) =>
-        isRunning ? TimeSpan.FromMilliseconds(state.Settings.HoldMs) : MaxHoldOfStopped;
+        isRunning ? TimeSpan.FromMilliseconds(state.Settings.PauseLimitMs) : MaxHoldOfStopped;
 
     /// <summary>The pause after the end of a failed round.</summary>
     public static TimeSpan Backoff(TimeSpan interval, int failures)

@@ -9,12 +9,12 @@ namespace Pryvd.Operations;
 /// <summary>Turns a request to make another replica the primary into a job.</summary>
 internal static class SwitchoverRequest
 {
-    public static readonly StartRequest<SwitchOverRequest> Start = new(
-        "/pryv.v1.Jobs/SwitchOver", "component switchover", request => $"primary of {Requested.Instance(request.Instance)} to {(request.To.Length > 0 ? request.To : "another node")}", JobOf);
+    public static readonly OperationRequest<SwitchOverRequest> Start = new(
+        "/pryv.v1.Jobs/SwitchOver", "component switchover", request => $"primary of {RequestParser.ParseInstance(request.Instance)} to {(request.To.Length > 0 ? request.To : "another node")}", CreateJob);
 
-    private static Job JobOf(ClusterState state, SwitchOverRequest request)
+    private static Job CreateJob(ClusterState state, SwitchOverRequest request)
     {
-        var instance = Requested.Instance(request.Instance);
+        var instance = RequestParser.ParseInstance(request.Instance);
         var copies = state.Running.Assignments.CopiesOf(instance).ToList();
         if (copies.Count == 0)
         {
@@ -23,9 +23,9 @@ internal static class SwitchoverRequest
 
         var primary = copies.Find(copy => copy.Role == InstanceRole.Primary)
             ?? throw Errors.Conflict($"{instance} has only one copy. 'replicas: 2' in the file of {instance.Component} adds another one that can take over.");
-        var to = request.To.Length == 0 ? null : state.Nodes.FindLiving(request.To) ?? throw Errors.NotFound($"There is no node '{Clip.To(request.To, Names.MaxName)}'; 'pryvd node list' shows all nodes.");
+        var to = request.To.Length == 0 ? null : state.Nodes.FindActive(request.To) ?? throw Errors.NotFound($"There is no node '{Clip.To(request.To, Names.MaxName)}'; 'pryvd node list' shows all nodes.");
         return to?.Id == primary.Node
             ? throw Errors.Conflict($"{primary.Instance} on node {to.Name} is already the primary.")
-            : SwitchoverJob.Of(primary.Instance, copies.Select(copy => copy.Instance).Where(copy => copy != primary.Instance), to?.Name, request.AcceptLoss);
+            : SwitchoverJob.Create(primary.Instance, copies.Select(copy => copy.Instance).Where(copy => copy != primary.Instance), to?.Name, request.AcceptLoss);
     }
 }

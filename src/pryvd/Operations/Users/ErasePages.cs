@@ -6,7 +6,7 @@ namespace Pryvd.Operations;
 
 /// <summary>
 /// Splits a node's answer to <see cref="UserEraseJob"/> into pages, because the leader cuts each answer at
-/// <see cref="Job.MaxMessage"/> characters. A line is a time or <see cref="UserEraseJob.Gone"/>, followed by a description.
+/// <see cref="Job.MaxMessage"/> characters. A line is a time or <see cref="UserEraseJob.DeletedPrefix"/>, followed by a description.
 /// </summary>
 public static class ErasePages
 {

@@ -13,18 +13,18 @@ internal static class UserEraseRequest
 {
     /// <param name="users">The known users, and the tombstones of removed ones.</param>
     /// <exception cref="Grpc.Core.RpcException">The request cannot be carried out now. The message gives the reason.</exception>
-    public static Job Of(ClusterState state, StoredUsers users, EraseUserRequest request)
+    public static Job CreateJob(ClusterState state, StoredUsers users, EraseUserRequest request)
     {
         var (name, component) = (UserRequests.Name(request.Name), UserRequests.Component(state, request.Component));
-        if (CommandVersions.Behind(state, CommandVersions.Fourth) is { } behind)
+        if (CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is { } behind)
         {
             throw Errors.Conflict($"This needs pryvd 0.4 on all nodes, but {behind.Name} runs an older version. Nothing was deleted.");
         }
 
-        var known = users.At(component, name.Key);
+        var known = users.Get(component, name.Key);
         List<InstanceId> instances =
         [
-            .. users.FormerOf(component, name.Key).Select(former => former.Instance).Concat(state.UserReplicas.Of(component, name.Key).Select(replica => replica.Instance))
+            .. users.RemovalsOf(component, name.Key).Select(tombstone => tombstone.Instance).Concat(state.UserReplicas.ForUser(component, name.Key).Select(replica => replica.Instance))
                 .Where(instance => instance != known?.Instance).Distinct().Order(),
             .. known is null ? [] : new[] { known.Instance },
         ];
@@ -35,6 +35,6 @@ internal static class UserEraseRequest
 
         return state.Running.Components.GetValueOrDefault(component) is { } found && !found.Spec.Hooks.ContainsKey(HookNames.Delete)
             ? throw Errors.Conflict($"{component} has no hook {HookNames.Delete}, so the cluster cannot delete the data of one user there. Delete it in the component, and then run 'pryvd user remove {name.Text}'.")
-            : UserEraseJob.Of(state, component, name, instances);
+            : UserEraseJob.Create(state, component, name, instances);
     }
 }

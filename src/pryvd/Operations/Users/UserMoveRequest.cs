@@ -14,12 +14,12 @@ internal static class UserMoveRequest
 {
     private const long DefaultKeepMs = 600_000;
     private const long DefaultFrozenMs = 60_000;
-    private const long MostMs = 7L * 24 * 3_600_000;
+    private const long MaxDurationMs = 7L * 24 * 3_600_000;
 
     /// <summary>Runs on the leader. Returns null if the user is already in the target instance.</summary>
     public static PutJob? Start(ClusterState state, User user, MoveUserRequest request)
     {
-        var target = request.To.Length > 0 ? Requested.Instance(request.To).First : Best(state, user.Component, user.Instance, request.MayLeave);
+        var target = request.To.Length > 0 ? RequestParser.ParseInstance(request.To).First : ChooseInstance(state, user.Component, user.Instance, request.MayLeave);
         if (target == user.Instance)
         {
             return null;
@@ -30,55 +30,55 @@ internal static class UserMoveRequest
             throw Errors.Invalid($"{user.Name} lives in {user.Instance}, and {target} is not an instance of {user.Component}.");
         }
 
-        if (!request.MayLeave && !Stays.Allows(state, user.Instance, target))
+        if (!request.MayLeave && !DataResidency.Allows(state, user.Instance, target))
         {
-            throw Errors.Conflict($"The data of {user.Name} must stay in its {Stays.KeyOf(state, user.Component)} ('stays_in' of {user.Component}), and {target} is elsewhere. 'pryvd user move --may-leave' overrides that.");
+            throw Errors.Conflict($"The data of {user.Name} must stay in its {DataResidency.KeyOf(state, user.Component)} ('stays_in' of {user.Component}), and {target} is elsewhere. 'pryvd user move --may-leave' overrides that.");
         }
 
         Require(state, user.Instance, "move");
         Require(state, target, "move");
-        var job = UserMoveJob.Of(user, target, Time(request.HasKeepMs, request.KeepMs, DefaultKeepMs), Time(request.HasFrozenMs, request.FrozenMs, DefaultFrozenMs));
-        return JobRecords.Of(new JobChange(job, []));
+        var job = UserMoveJob.Create(user, target, Time(request.HasKeepMs, request.KeepMs, DefaultKeepMs), Time(request.HasFrozenMs, request.FrozenMs, DefaultFrozenMs));
+        return JobRecords.ToProto(new JobChange(job, []));
     }
 
     /// <summary>Returns the healthy instance with the fewest users.</summary>
     /// <param name="except">The user's current home, or null for an unknown user.</param>
     /// <param name="mayLeave">Whether the data may leave the location that it is restricted to.</param>
-    /// <param name="former">The previous home of an unknown user, or null if there is no record of it.</param>
-    public static InstanceId Best(ClusterState state, string component, InstanceId? except, bool mayLeave = false, InstanceId? former = null) => UserRequests.Takers(state, component, []).Select(taker => taker.Instance.First)
-        .Where(instance => instance != except && (mayLeave || (except ?? former) is not { } home || Stays.Allows(state, home, instance)))
+    /// <param name="previousHome">The previous home of an unknown user, or null if there is no record of it.</param>
+    public static InstanceId ChooseInstance(ClusterState state, string component, InstanceId? except, bool mayLeave = false, InstanceId? previousHome = null) => UserRequests.AcceptingInstances(state, component, []).Select(candidate => candidate.Instance.First)
+        .Where(instance => instance != except && (mayLeave || (except ?? previousHome) is not { } home || DataResidency.Allows(state, home, instance)))
         .OrderBy(instance => state.UserCounts.GetValueOrDefault(instance)).ThenBy(instance => instance).Cast<InstanceId?>().FirstOrDefault()
         ?? throw Errors.Conflict($"No {(except is null ? "" : "other ")}instance of {component} accepts users now; 'pryvd component show {component}' shows the instances.");
 
-    /// <param name="what">The requested action, such as "move".</param>
-    public static void Require(ClusterState state, InstanceId instance, string what)
+    /// <param name="action">The requested action, such as "move".</param>
+    public static void Require(ClusterState state, InstanceId instance, string action)
     {
-        var held = state.Running.Assignments.ServingOf(instance) ?? throw Errors.NotFound($"There is no instance {instance}; 'pryvd component show {instance.Component}' shows the instances.");
-        if (Missing(held) is { Length: > 0 } missing)
+        var assignment = state.Running.Assignments.ServingOf(instance) ?? throw Errors.NotFound($"There is no instance {instance}; 'pryvd component show {instance.Component}' shows the instances.");
+        if (DescribeMissingHooks(assignment) is { Length: > 0 } missing)
         {
-            throw Errors.Conflict($"{instance} cannot {what} users: {missing}");
+            throw Errors.Conflict($"{instance} cannot {action} users: {missing}");
         }
 
-        if (state.Nodes.Find(held.Node) is not { } node || !RouteTable.IsServing(state, held, node))
+        if (state.Nodes.Find(assignment.Node) is not { } node || !RouteTable.IsServing(state, assignment, node))
         {
             throw Errors.Conflict($"{instance} is not healthy, so nothing was started; 'pryvd component explain {instance}' shows why.");
         }
     }
 
     /// <summary>Describes the hooks that the component lacks, or returns an empty string if it has all of them.</summary>
-    public static string Missing(Assignment held) => UserMoveJob.Hooks.Where(hook => !held.Spec.Hooks.ContainsKey(hook)).ToList() is { Count: > 0 } missing
+    public static string DescribeMissingHooks(Assignment assignment) => UserMoveJob.Hooks.Where(hook => !assignment.Spec.Hooks.ContainsKey(hook)).ToList() is { Count: > 0 } missing
         ? $"its component has no hook {string.Join(", ", missing)}. The chapter 'Users that move' of docs/data.md says what each does."
         : "";
 
-    private static TimeSpan Time(bool isGiven, long given, long otherwise)
+    private static TimeSpan Time(bool hasValue, long valueMs, long defaultMs)
     {
-        if (!isGiven)
+        if (!hasValue)
         {
-            return TimeSpan.FromMilliseconds(otherwise);
+            return TimeSpan.FromMilliseconds(defaultMs);
         }
 
-        return given is >= 0 and <= MostMs
-            ? TimeSpan.FromMilliseconds(given)
-            : throw Errors.Invalid($"{given} ms is out of range; the time must be from 0 to 7 days.");
+        return valueMs is >= 0 and <= MaxDurationMs
+            ? TimeSpan.FromMilliseconds(valueMs)
+            : throw Errors.Invalid($"{valueMs} ms is out of range; the time must be from 0 to 7 days.");
     }
 }

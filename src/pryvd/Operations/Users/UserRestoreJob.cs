@@ -13,7 +13,7 @@ namespace Pryvd.Operations;
 public static class UserRestoreJob
 {
     private const string Name = "user-restore";
-    private const string UserText = "user";
+    private const string UserNameKey = "user";
     private const string Home = "home";
     private const string Copy = "copy";
     private const string IsNew = "new";
@@ -24,7 +24,7 @@ public static class UserRestoreJob
     public static readonly JobKind Kind = new(Name,
     [
         new("fetch", Fetch, WorkStep.Stop),
-        new("put", Put, TakeBack),
+        new("put", Import, RollBack),
         new("thaw", Thaw, IsFinal: true),
     ]);
 
@@ -35,7 +35,7 @@ public static class UserRestoreJob
     /// <param name="copy">Id of the backup.</param>
     /// <param name="isNew">Whether the user is unknown to the cluster.</param>
     /// <param name="isTest">True to only verify the backup.</param>
-    public static Job Of(UserName user, InstanceId home, string copy, bool isNew, bool isTest) => new Job
+    public static Job Create(UserName user, InstanceId home, string copy, bool isNew, bool isTest) => new Job
     {
         Kind = (isTest ? Verification : Kind).Name,
 
@@ -43,28 +43,28 @@ public static class UserRestoreJob
         Subjects = [UserEvent.SubjectOf(home.Component, user.Key), JobRules.SubjectOf(home)],
         Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
         Step = Kind.Steps[0].Name,
-    }.With(UserText, user.Text).With(Home, $"{home}").With(Copy, copy).With(IsNew, isNew ? "yes" : "");
+    }.With(UserNameKey, user.Text).With(Home, $"{home}").With(Copy, copy).With(IsNew, isNew ? "yes" : "");
 
     /// <summary>Returns the parameters of a user restore job, or null for other jobs.</summary>
-    public static UserMove? Read(Job job) => job.Kind == Name || job.Kind == Verification.Name ? new UserMove(job[UserText], HomeOf(job), HomeOf(job), "", IsLast: false) : null;
+    public static UserMove? Read(Job job) => job.Kind == Name || job.Kind == Verification.Name ? new UserMove(job[UserNameKey], HomeOf(job), HomeOf(job), "", IsFinalPass: false) : null;
 
     /// <summary>Id of the backup.</summary>
     public static string CopyOf(Job job) => job[Copy];
 
     /// <summary>Whether the component may have no data of the user.</summary>
-    public static bool MayLack(Job job) => job[IsNew].Length > 0;
+    public static bool MayHaveNoData(Job job) => job[IsNew].Length > 0;
 
     private static StepResult Fetch(Job job, StepInput input)
     {
-        var what = $"backup {job[Copy][..8]} of {job[UserText]}";
-        var result = UserSteps.Former(job, input, HomeOf(job), KeyOf(job)) ?? On(job, input, JobWork.UserFetch, what);
-        return result.Turn == StepTurn.Done ? result with { Message = $"{what} is complete" } : result;
+        var description = $"backup {job[Copy][..8]} of {job[UserNameKey]}";
+        var result = UserSteps.WaitForOldCopyDeletion(job, input, HomeOf(job), KeyOf(job)) ?? RunOnHomeNode(job, input, JobWork.UserFetch, description);
+        return result.Outcome == StepOutcome.Done ? result with { Message = $"{description} is complete" } : result;
     }
 
-    private static StepResult Put(Job job, StepInput input)
+    private static StepResult Import(Job job, StepInput input)
     {
-        var result = On(job, input, JobWork.UserPut, $"the data of {job[UserText]}");
-        if (result.Turn != StepTurn.Done)
+        var result = RunOnHomeNode(job, input, JobWork.UserPut, $"the data of {job[UserNameKey]}");
+        if (result.Outcome != StepOutcome.Done)
         {
             return result;
         }
@@ -72,36 +72,36 @@ public static class UserRestoreJob
         var home = input.State.Running.Assignments.ServingOf(HomeOf(job))!;
         if (input.HomeOf(home.Instance.Component, KeyOf(job)) is { } known && known != HomeOf(job))
         {
-            return StepResult.TakeBack($"{job[UserText]} was given a home in {known} in the meantime");
+            return StepResult.RollBack($"{job[UserNameKey]} was given a home in {known} in the meantime");
         }
 
-        var done = result.Job!.With(Result, $"{job[UserText]} has the data of backup {job[Copy][..8]} in {HomeOf(job)}{input.ResultOf(job.Work!)!.Detail}");
-        return MayLack(job) && input.HomeOf(home.Instance.Component, KeyOf(job)) is null
-            ? result with { Job = done, Users = [new UserWish(KeyOf(job), HomeOf(job), home.Generation, HomeOf(job), home.Generation) { NewName = job[UserText] }] }
+        var done = result.Job!.With(Result, $"{job[UserNameKey]} has the data of backup {job[Copy][..8]} in {HomeOf(job)}{input.ResultOf(job.Work!)!.Detail}");
+        return MayHaveNoData(job) && input.HomeOf(home.Instance.Component, KeyOf(job)) is null
+            ? result with { Job = done, Users = [new UserHomeChange(KeyOf(job), HomeOf(job), home.Generation, HomeOf(job), home.Generation) { NewName = job[UserNameKey] }] }
             : result with { Job = done };
     }
 
     private static StepResult Thaw(Job job, StepInput input)
     {
-        var result = UserSteps.Must(job, input, HookNames.Thaw, HomeOf(job));
-        return result.Turn == StepTurn.Done ? result with { Message = job[Result] } : result;
+        var result = UserSteps.RunRequired(job, input, HookNames.Thaw, HomeOf(job));
+        return result.Outcome == StepOutcome.Done ? result with { Message = job[Result] } : result;
     }
 
     /// <summary>Runs work on the instance's node. Any failure rolls the job back.</summary>
-    private static StepResult On(Job job, StepInput input, string action, string what)
+    private static StepResult RunOnHomeNode(Job job, StepInput input, string action, string description)
     {
-        if (input.State.Running.Assignments.ServingOf(HomeOf(job)) is not { Wanted: true } held || (job.Work is { } work && work.Node != held.Node))
+        if (input.State.Running.Assignments.ServingOf(HomeOf(job)) is not { Wanted: true } assignment || (job.Work is { } work && work.Node != assignment.Node))
         {
-            return StepResult.TakeBack($"{job[Home]} was stopped or moved in the meantime");
+            return StepResult.RollBack($"{job[Home]} was stopped or moved in the meantime");
         }
 
-        var result = WorkStep.Do(job, input, new JobWork { Node = held.Node, Action = action }, what, TimeSpan.MaxValue);
-        return result.Turn == StepTurn.Halt ? StepResult.TakeBack($"{result.Message}; {job[UserText]} has the same data as before") : result;
+        var result = WorkStep.Do(job, input, new JobWork { Node = assignment.Node, Action = action }, description, TimeSpan.MaxValue);
+        return result.Outcome == StepOutcome.Halt ? StepResult.RollBack($"{result.Message}; {job[UserNameKey]} has the same data as before") : result;
     }
 
-    private static StepResult TakeBack(Job job, StepInput input) => UserSteps.Stopped(job, input, JobWork.UserPut)
-        ?? (input.State.Running.Assignments.ServingOf(HomeOf(job)) is not { } held ? StepResult.Done(job.Message)
-            : UserSteps.Must(job, input, new JobWork { Node = held.Node, Action = JobWork.UserBack }, $"the previous data of {job[UserText]}"));
+    private static StepResult RollBack(Job job, StepInput input) => UserSteps.StopWork(job, input, JobWork.UserPut)
+        ?? (input.State.Running.Assignments.ServingOf(HomeOf(job)) is not { } assignment ? StepResult.Done(job.Message)
+            : UserSteps.RunRequired(job, input, new JobWork { Node = assignment.Node, Action = JobWork.UserBack }, $"the previous data of {job[UserNameKey]}"));
 
     private static InstanceId HomeOf(Job job) => InstanceId.TryParse(job[Home], out var instance) ? instance : throw new FormatException($"job {job.Id} names no instance");
 

@@ -10,12 +10,12 @@ internal static class UserRestoreRequest
 {
     /// <param name="users">The known users, and the tombstones of removed ones.</param>
     /// <exception cref="Grpc.Core.RpcException">The request cannot be carried out now. The message gives the reason.</exception>
-    public static Job Of(ClusterState state, StoredUsers users, RestoreBackupRequest request)
+    public static Job CreateJob(ClusterState state, StoredUsers users, RestoreBackupRequest request)
     {
         var (name, component) = (UserRequests.Name(request.User), UserRequests.Component(state, request.Component));
-        var known = users.At(component, name.Key);
-        var home = known?.Instance ?? UserMoveRequest.Best(state, component, except: null, former: users.FormerOf(component, name.Key).OrderBy(user => user.Left, StringComparer.Ordinal).LastOrDefault()?.Instance);
+        var known = users.Get(component, name.Key);
+        var home = known?.Instance ?? UserMoveRequest.ChooseInstance(state, component, except: null, previousHome: users.RemovalsOf(component, name.Key).OrderBy(user => user.RemovedAt, StringComparer.Ordinal).LastOrDefault()?.Instance);
         UserMoveRequest.Require(state, home, "restore");
-        return UserRestoreJob.Of(name, home, request.Copy, isNew: known is null, request.OnlyVerify);
+        return UserRestoreJob.Create(name, home, request.Copy, isNew: known is null, request.OnlyVerify);
     }
 }

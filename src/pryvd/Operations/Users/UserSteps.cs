@@ -11,16 +11,16 @@ internal static class UserSteps
     private const string Tries = "tries";
 
     /// <summary>Number of retries for work that must succeed.</summary>
-    private const int MostTries = 10;
+    private const int MaxRetries = 10;
 
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(3);
 
     /// <summary>
     /// Waits while another job has yet to delete the user's old copy in an instance, because newly copied data would be deleted
     /// with it.
     /// </summary>
     /// <returns>Null if there is nothing to wait for.</returns>
-    public static StepResult? Former(Job job, StepInput input, InstanceId instance, string key)
+    public static StepResult? WaitForOldCopyDeletion(Job job, StepInput input, InstanceId instance, string key)
     {
         var copy = UserEvent.CopyOf(instance, key);
         return job.Work is null && input.State.Jobs.Values.FirstOrDefault(other => other.IsOpen && other.Subjects.Contains(copy)) is { } first
@@ -29,7 +29,7 @@ internal static class UserSteps
     }
 
     /// <summary>Stops the job's work if it is of the given kind. Returns null if no such work is running.</summary>
-    public static StepResult? Stopped(Job job, StepInput input, string action)
+    public static StepResult? StopWork(Job job, StepInput input, string action)
     {
         if (job.Work is not { } work || work.Action != action)
         {
@@ -41,24 +41,24 @@ internal static class UserSteps
             return StepResult.Wait(job.Message) with { Job = job with { Work = work with { Stop = true } } };
         }
 
-        return WorkStep.End(job, input) is { Turn: StepTurn.Wait } wait
+        return WorkStep.End(job, input) is { Outcome: StepOutcome.Wait } wait
             ? wait with { Message = job.Message }
             : StepResult.Wait(job.Message) with { Job = job with { Work = null } };
     }
 
     /// <summary>Runs a hook that must succeed, if the component has it.</summary>
-    public static StepResult Must(Job job, StepInput input, string hook, InstanceId instance) =>
-        input.State.Running.Assignments.ServingOf(instance) is { } held && held.Spec.Hooks.ContainsKey(hook)
-            ? Must(job, input, new JobWork { Node = held.Node, Action = JobWork.UserHook, Command = $"{hook} {instance}" }, $"the hook {hook} of {instance}")
+    public static StepResult RunRequired(Job job, StepInput input, string hook, InstanceId instance) =>
+        input.State.Running.Assignments.ServingOf(instance) is { } assignment && assignment.Spec.Hooks.ContainsKey(hook)
+            ? RunRequired(job, input, new JobWork { Node = assignment.Node, Action = JobWork.UserHook, Command = $"{hook} {instance}" }, $"the hook {hook} of {instance}")
             : StepResult.Done(job.Message) with { Job = job with { Work = null } };
 
     /// <summary>
     /// Runs work that must succeed. It is retried, and finally the job halts for an operator. Work on a removed node counts as
     /// done.
     /// </summary>
-    public static StepResult Must(Job job, StepInput input, JobWork task, string what)
+    public static StepResult RunRequired(Job job, StepInput input, JobWork task, string description)
     {
-        if (input.IsGone(task.Node))
+        if (input.IsRemoved(task.Node))
         {
             return StepResult.Done(job.Message) with { Job = job with { Work = null } };
         }
@@ -69,14 +69,14 @@ internal static class UserSteps
             return StepResult.Wait(job.Message) with { Job = job with { Work = null } };
         }
 
-        var result = WorkStep.Do(job, input, task, what, TimeSpan.MaxValue);
+        var result = WorkStep.Do(job, input, task, description, TimeSpan.MaxValue);
         var tries = int.TryParse(job[Tries], CultureInfo.InvariantCulture, out var number) ? number : 0;
-        return result.Turn switch
+        return result.Outcome switch
         {
-            StepTurn.Done => result with { Job = result.Job!.With(Tries, ""), Message = job.Message },
-            StepTurn.Halt when tries >= MostTries && job.State == JobState.Running => result with { Job = job.With(Tries, "") },
-            StepTurn.Halt when input.Waited < Pause => StepResult.Wait(result.Message),
-            StepTurn.Halt => StepResult.Wait(result.Message) with { Job = (job with { Work = null }).With(Tries, (tries + 1).ToString(CultureInfo.InvariantCulture)) },
+            StepOutcome.Done => result with { Job = result.Job!.With(Tries, ""), Message = job.Message },
+            StepOutcome.Halt when tries >= MaxRetries && job.State == JobState.Running => result with { Job = job.With(Tries, "") },
+            StepOutcome.Halt when input.Waited < RetryDelay => StepResult.Wait(result.Message),
+            StepOutcome.Halt => StepResult.Wait(result.Message) with { Job = (job with { Work = null }).With(Tries, (tries + 1).ToString(CultureInfo.InvariantCulture)) },
             _ => result,
         };
     }

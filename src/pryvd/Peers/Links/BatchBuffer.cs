@@ -8,23 +8,23 @@ namespace Pryvd.Peers.Links;
 /// </summary>
 internal sealed class BatchBuffer
 {
-    private const int KeptBytes = 64 * 1024;
+    private const int MaxIdleBytes = 64 * 1024;
 
     /// <summary>Number of batches after which the buffer's size is reconsidered.</summary>
-    private const int Batches = 64;
+    private const int WindowSize = 64;
 
     private ArrayBufferWriter<byte> _bytes = new();
-    private int _begun;
+    private int _batchCount;
     private int _largest;
 
     /// <summary>Returns an empty buffer. The previous batch is discarded.</summary>
-    public ArrayBufferWriter<byte> Begin()
+    public ArrayBufferWriter<byte> Next()
     {
         _largest = Math.Max(_largest, _bytes.WrittenCount);
-        if (++_begun == Batches)
+        if (++_batchCount == WindowSize)
         {
-            _bytes = _bytes.Capacity > KeptBytes && _largest < _bytes.Capacity / 8 ? new() : _bytes;
-            (_begun, _largest) = (0, 0);
+            _bytes = _bytes.Capacity > MaxIdleBytes && _largest < _bytes.Capacity / 8 ? new() : _bytes;
+            (_batchCount, _largest) = (0, 0);
         }
 
         _bytes.ResetWrittenCount();

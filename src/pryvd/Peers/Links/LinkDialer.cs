@@ -10,7 +10,7 @@ namespace Pryvd.Peers.Links;
 /// <summary>Opens connections for links.</summary>
 internal static class LinkDialer
 {
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Opens a TLS connection and returns it with its local source address.</summary>
     /// <param name="address">The address as host:port.</param>
@@ -18,20 +18,20 @@ internal static class LinkDialer
     /// <exception cref="RpcException">Nothing answers at the address, or a different node does.</exception>
     public static async Task<(SslStream Stream, IPAddress? Source)> DialAsync(string address, SslClientAuthenticationOptions tls, CancellationToken cancel)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        patience.CancelAfter(ConnectPatience);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        deadline.CancelAfter(ConnectTimeout);
         Socket? socket = null;
         SslStream? stream = null;
         try
         {
             socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-            DeadPeers.NoticeSoon(socket);
-            PeerRoutes.PreferLasting(socket);
+            DeadPeerDetection.EnableForSender(socket);
+            PeerRoutes.PreferStableAddress(socket);
             var target = new Uri($"https://{address}");
-            await socket.ConnectAsync(EndPointOf(target), patience.Token);
+            await socket.ConnectAsync(EndPointOf(target), deadline.Token);
             stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
             tls.TargetHost = target.DnsSafeHost;
-            await stream.AuthenticateAsClientAsync(tls, patience.Token);
+            await stream.AuthenticateAsClientAsync(tls, deadline.Token);
             return tls.ApplicationProtocols!.Contains(stream.NegotiatedApplicationProtocol)
                 ? (stream, SourceOf(socket))
                 : throw new AuthenticationException($"it does not support {tls.ApplicationProtocols[0]}; it may run another version");
@@ -44,7 +44,7 @@ internal static class LinkDialer
             throw failure switch
             {
                 AuthenticationException => Unavailable($"The TLS handshake with {address} failed: {failure.GetBaseException().Message}"),
-                OperationCanceledException => Unavailable($"{address} cannot be reached: it did not answer within {ConnectPatience.TotalSeconds:F0} s"),
+                OperationCanceledException => Unavailable($"{address} cannot be reached: it did not answer within {ConnectTimeout.TotalSeconds:F0} s"),
                 _ => Unavailable($"{address} cannot be reached: {failure.GetBaseException().Message}"),
             };
         }
@@ -63,5 +63,5 @@ internal static class LinkDialer
         return own.IsIPv4MappedToIPv6 ? own.MapToIPv4() : own;
     }
 
-    private static RpcException Unavailable(string why) => new(new Status(StatusCode.Unavailable, why));
+    private static RpcException Unavailable(string reason) => new(new Status(StatusCode.Unavailable, reason));
 }

@@ -28,7 +28,7 @@ internal static class LinkRecords
         message.WriteTo(to);
     }
 
-    public static byte[] Of(IMessage message)
+    public static byte[] Encode(IMessage message)
     {
         var bytes = new ArrayBufferWriter<byte>();
         Write(bytes, message);
@@ -38,17 +38,17 @@ internal static class LinkRecords
     public static PipeReader ReaderOf(Stream link, int bufferBytes) => PipeReader.Create(link, new StreamPipeReaderOptions(bufferSize: bufferBytes, leaveOpen: true));
 
     /// <summary>Reads until the other side closes the link.</summary>
-    /// <param name="take">Consumes complete records and returns the rest, which is passed again when more data has
+    /// <param name="consume">Consumes complete records and returns the rest, which is passed again when more data has
     /// arrived.</param>
-    public static async Task ReadAsync(PipeReader from, Func<ReadOnlySequence<byte>, ValueTask<ReadOnlySequence<byte>>> take, CancellationToken over)
+    public static async Task ReadAsync(PipeReader from, Func<ReadOnlySequence<byte>, ValueTask<ReadOnlySequence<byte>>> consume, CancellationToken cancel)
     {
         for (var isEnded = false; !isEnded;)
         {
-            var read = await from.ReadAsync(over);
+            var read = await from.ReadAsync(cancel);
             var rest = read.Buffer;
             try
             {
-                rest = await take(rest);
+                rest = await consume(rest);
             }
             finally
             {
@@ -62,7 +62,7 @@ internal static class LinkRecords
     /// <summary>Reads the first record and leaves any following data in the reader.</summary>
     /// <exception cref="WireFormatException">The length is invalid or exceeds <paramref name="maxBytes"/>.</exception>
     /// <exception cref="IOException">The link closed before a record arrived.</exception>
-    public static async Task<byte[]> FirstAsync(PipeReader from, int maxBytes, CancellationToken cancel)
+    public static async Task<byte[]> ReadFirstAsync(PipeReader from, int maxBytes, CancellationToken cancel)
     {
         while (true)
         {

@@ -8,9 +8,9 @@ namespace Pryvd.Peers.Links;
 /// switching threads costs more than the write. If the connection is full, writing continues in the background and no caller
 /// waits.
 /// </summary>
-/// <param name="waiting">The items to write, in order.</param>
+/// <param name="queue">The items to write, in order.</param>
 /// <param name="write">Writes one item as a record.</param>
-internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> waiting, Action<IBufferWriter<byte>, T> write)
+internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> queue, Action<IBufferWriter<byte>, T> write)
 {
     private const int MaxBatchBytes = 1024 * 1024;
 
@@ -24,7 +24,7 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> waiting, Act
     /// <summary>Thread-safe. One thread writes, and checks the queue again before it returns.</summary>
     public void Pump()
     {
-        while (waiting.Count > 0 && Interlocked.Exchange(ref _isWriting, 1) == 0)
+        while (queue.Count > 0 && Interlocked.Exchange(ref _isWriting, 1) == 0)
         {
             if (!TryWriteAll())
             {
@@ -36,7 +36,7 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> waiting, Act
     }
 
     /// <summary>Marks the connection as failed.</summary>
-    public void Break(Exception why) => _broken.TrySetException(why);
+    public void Break(Exception failure) => _broken.TrySetException(failure);
 
     /// <summary>Returns false if a write is still pending or has failed.</summary>
     private bool TryWriteAll()
@@ -46,7 +46,7 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> waiting, Act
             var writing = WriteBatchAsync();
             if (!writing.IsCompletedSuccessfully)
             {
-                _ = GoOnAsync(writing);
+                _ = ContinueAfterAsync(writing);
                 return false;
             }
 
@@ -70,7 +70,7 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> waiting, Act
     }
 
     /// <summary>An exception from the connection ends only that connection.</summary>
-    private async Task GoOnAsync(Task<bool> writing)
+    private async Task ContinueAfterAsync(Task<bool> writing)
     {
         try
         {
@@ -91,8 +91,8 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> waiting, Act
 
     private ReadOnlyMemory<byte> TakeBatch()
     {
-        var batch = _memory.Begin();
-        while (batch.WrittenCount < MaxBatchBytes && waiting.TryRead(out var next))
+        var batch = _memory.Next();
+        while (batch.WrittenCount < MaxBatchBytes && queue.TryRead(out var next))
         {
             write(batch, next);
         }

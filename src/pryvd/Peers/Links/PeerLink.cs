@@ -14,13 +14,13 @@ namespace Pryvd.Peers.Links;
 /// </summary>
 internal sealed class PeerLink : IAsyncDisposable
 {
-    private static readonly TimeSpan Moment = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan StableAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(20);
 
     /// <summary>
     /// Short, because a returning member cannot give current answers until the leader's messages have reached it.
     /// </summary>
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(200);
 
     private readonly Channel<Message> _queue;
     private readonly Func<CancellationToken, Task<OpenLink>> _dial;
@@ -33,9 +33,9 @@ internal sealed class PeerLink : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _running;
-    private volatile TaskCompletionSource _called = NewCall();
+    private volatile TaskCompletionSource _peerConnected = NewSignal();
     private volatile Connection? _connection;
-    private volatile bool _hasLasted;
+    private volatile bool _wasStable;
 
     public PeerLink(
         string node, Func<string, string> nameOf, Func<CancellationToken, Task<OpenLink>> dial, Func<OpenLink, LinkOpening> opening, PeerNotices notices, Action<LinkAnswer> answered, int capacity, TimeProvider clock, ILogger logger)
@@ -49,14 +49,14 @@ internal sealed class PeerLink : IAsyncDisposable
     public void Send(Message message)
     {
         _queue.Writer.TryWrite(message);
-        if (_connection is not var (writer, pulse))
+        if (_connection is not var (writer, heartbeat))
         {
             return;
         }
 
-        if (!pulse.Sent(_clock.GetTimestamp()))
+        if (!heartbeat.OnSend(_clock.GetTimestamp()))
         {
-            writer.Break(new IOException($"the node has not acknowledged any message for {LinkPulse.Patience.TotalSeconds:F0} s; it may be frozen"));
+            writer.Break(new IOException($"the node has not acknowledged any message for {LinkHeartbeat.AckTimeout.TotalSeconds:F0} s; it may be frozen"));
             return;
         }
 
@@ -66,7 +66,7 @@ internal sealed class PeerLink : IAsyncDisposable
     public bool IsOpen => _connection is not null;
 
     /// <summary>Ends the current backoff, because the peer has connected to this node and so is back.</summary>
-    public void Called() => _called.TrySetResult();
+    public void OnPeerConnected() => _peerConnected.TrySetResult();
 
     public async ValueTask DisposeAsync()
     {
@@ -77,7 +77,7 @@ internal sealed class PeerLink : IAsyncDisposable
 
     private async Task RunAsync()
     {
-        var pause = FirstPause;
+        var backoff = InitialBackoff;
         while (!_stop.IsCancellationRequested)
         {
             try
@@ -91,12 +91,12 @@ internal sealed class PeerLink : IAsyncDisposable
                 Report(failure);
             }
 
-            (pause, _hasLasted) = (_hasLasted ? FirstPause : pause, false);
+            (backoff, _wasStable) = (_wasStable ? InitialBackoff : backoff, false);
             if (!_stop.IsCancellationRequested)
             {
-                var wasCalled = await PauseAsync(pause);
-                var doubled = pause * 2 < LongestPause ? pause * 2 : LongestPause;
-                pause = wasCalled ? FirstPause : doubled;
+                var wasInterrupted = await BackOffAsync(backoff);
+                var doubled = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+                backoff = wasInterrupted ? InitialBackoff : doubled;
             }
         }
     }
@@ -108,16 +108,16 @@ internal sealed class PeerLink : IAsyncDisposable
     {
         var link = await _dial(_stop.Token);
         await using var stream = link.Stream;
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, link.IsOver);
-        var connection = new Connection(new LinkWriter<Message>(stream, _queue.Reader, NewMessageWriter()), new LinkPulse(_clock.GetTimestamp()));
-        var lasting = LastAsync(ended.Token);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, link.Superseded);
+        var connection = new Connection(new LinkWriter<Message>(stream, _queue.Reader, NewMessageWriter()), new LinkHeartbeat(_clock.GetTimestamp()));
+        var markingStable = MarkStableAsync(ended.Token);
         try
         {
-            await stream.WriteAsync(LinkRecords.Of(_opening(link)), ended.Token);
+            await stream.WriteAsync(LinkRecords.Encode(_opening(link)), ended.Token);
             _connection = connection;
-            await link.UseAsync(connection.Writer, LinkRecords.ReaderOf(stream, bufferBytes: 256), LinkRecords.MaxAnswerBytes, record => Take(record, connection.Pulse), _stop.Token);
+            await link.RunAsync(connection.Writer, LinkRecords.ReaderOf(stream, bufferBytes: 256), LinkRecords.MaxAnswerBytes, record => HandleReply(record, connection.Heartbeat), _stop.Token);
         }
-        catch (OperationCanceledException) when (link.IsOver.IsCancellationRequested)
+        catch (OperationCanceledException) when (link.Superseded.IsCancellationRequested)
         {
             // A new connection replaces this one.
         }
@@ -125,23 +125,23 @@ internal sealed class PeerLink : IAsyncDisposable
         {
             _connection = null;
             await ended.CancelAsync();
-            await lasting;
+            await markingStable;
         }
     }
 
     /// <summary>A rejection comes immediately, so a connection that is still open after a second was accepted.</summary>
-    private async Task LastAsync(CancellationToken ended)
+    private async Task MarkStableAsync(CancellationToken ended)
     {
-        await Task.WhenAny(Task.Delay(Moment, _clock, ended));
+        await Task.WhenAny(Task.Delay(StableAfter, _clock, ended));
         if (!ended.IsCancellationRequested)
         {
-            _hasLasted = true;
+            _wasStable = true;
             _notices.Clear(_node);
         }
     }
 
     /// <exception cref="RpcException">The other side has rejected the link.</exception>
-    private void Take(ReadOnlySequence<byte> record, LinkPulse pulse)
+    private void HandleReply(ReadOnlySequence<byte> record, LinkHeartbeat heartbeat)
     {
         var answer = LinkAnswer.Parser.ParseFrom(record);
         _answered(answer);
@@ -150,7 +150,7 @@ internal sealed class PeerLink : IAsyncDisposable
             throw new RpcException(new Status((StatusCode)answer.Status, answer.Message));
         }
 
-        pulse.Answered(_clock.GetTimestamp());
+        heartbeat.OnAck(_clock.GetTimestamp());
     }
 
     private void Report(Exception failure)
@@ -161,7 +161,7 @@ internal sealed class PeerLink : IAsyncDisposable
         }
 
         var reason = failure is RpcException rpc ? rpc.Status.Detail : failure.Message;
-        if (_notices.Put(_node, PeerNotice.Of(failure, reason), _clock))
+        if (_notices.Record(_node, PeerNotice.From(failure, reason), _clock))
         {
             _logger.LogWarning("Cannot deliver to node {Node}: {Reason}", _nameOf(_node), reason);
         }
@@ -171,29 +171,29 @@ internal sealed class PeerLink : IAsyncDisposable
     /// Waits for the backoff and returns whether the peer's connection cut it short. The minimum is always waited, so that two
     /// nodes that reject each other do not reconnect in a tight loop.
     /// </summary>
-    private async Task<bool> PauseAsync(TimeSpan pause)
+    private async Task<bool> BackOffAsync(TimeSpan backoff)
     {
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        await Task.WhenAny(Task.Delay(FirstPause, _clock, over.Token));
-        var called = _called.Task;
-        await Task.WhenAny(Task.Delay(pause - FirstPause, _clock, over.Token), called);
-        await over.CancelAsync();
-        if (!called.IsCompleted)
+        using var done = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        await Task.WhenAny(Task.Delay(InitialBackoff, _clock, done.Token));
+        var peerConnected = _peerConnected.Task;
+        await Task.WhenAny(Task.Delay(backoff - InitialBackoff, _clock, done.Token), peerConnected);
+        await done.CancelAsync();
+        if (!peerConnected.IsCompleted)
         {
             return false;
         }
 
-        _called = NewCall();
+        _peerConnected = NewSignal();
         return true;
     }
 
     private static Action<IBufferWriter<byte>, Message> NewMessageWriter()
     {
         var memory = new BatchBuffer();
-        return (to, message) => LinkRecords.Write(to, MessageCodec.Encode(message, memory.Begin()).Span);
+        return (to, message) => LinkRecords.Write(to, MessageCodec.Encode(message, memory.Next()).Span);
     }
 
-    private static TaskCompletionSource NewCall() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private sealed record Connection(LinkWriter<Message> Writer, LinkPulse Pulse);
+    private sealed record Connection(LinkWriter<Message> Writer, LinkHeartbeat Heartbeat);
 }

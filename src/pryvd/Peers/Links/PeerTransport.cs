@@ -32,8 +32,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     /// Members that the local configuration does not contain yet, by node id. The configuration may be older than the leader's,
     /// and the leader needs replies to update it.
     /// </summary>
-    private readonly Dictionary<string, Member> _unnamed = [];
-    private ImmutableArray<Member> _named = [];
+    private readonly Dictionary<string, Member> _introduced = [];
+    private ImmutableArray<Member> _configured = [];
     private ImmutableDictionary<MemberId, Links> _links = ImmutableDictionary<MemberId, Links>.Empty;
     private bool _closed;
 
@@ -56,17 +56,17 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     }
 
     /// <summary>Members whose current address differs from the one in the configuration.</summary>
-    public IEnumerable<PeerAddress> Moved => _channels.Places.Moved.Where(seen => RecordedOf(seen.Node) == seen.Recorded)
-        .Select(seen => new PeerAddress { NodeId = seen.Node, Address = seen.Address });
+    public IEnumerable<PeerAddress> Moved => _channels.Addresses.Moved.Where(observed => ConfiguredAddressOf(observed.Node) == observed.Recorded)
+        .Select(observed => new PeerAddress { NodeId = observed.Node, Address = observed.Address });
 
     /// <summary>Called when a node connects to this one, which shows that it is reachable and waiting for messages.</summary>
     /// <param name="node">The node's id.</param>
     /// <param name="address">The address that the node reports, or empty if it reports none.</param>
-    public void Called(string node, string address)
+    public void OnPeerConnected(string node, string address)
     {
         // The address of a node that is not in the configuration yet is remembered for later.
-        var recorded = RecordedOf(node);
-        if (address.Length > 0 && _channels.Places.Said(node, address, recorded ?? address) && recorded is not null)
+        var recorded = ConfiguredAddressOf(node);
+        if (address.Length > 0 && _channels.Addresses.RecordSelfReported(node, address, recorded ?? address) && recorded is not null)
         {
             _logger.LogInformation("Node {Node} is now at {Address}", _nameOf(node), address);
             Redial(node);
@@ -74,8 +74,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
 
         foreach (var links in _links.Values.Where(links => links.Node == node))
         {
-            links.Control.Called();
-            links.Bulk.Called();
+            links.Control.OnPeerConnected();
+            links.Bulk.OnPeerConnected();
         }
     }
 
@@ -83,8 +83,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     {
         lock (_gate)
         {
-            _named = configuration.All;
-            OpenAndClose();
+            _configured = configuration.All;
+            ReconcileLinks();
         }
     }
 
@@ -99,34 +99,34 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
         {
             foreach (var member in members)
             {
-                MakeRoomFor(member.Node);
-                _unnamed[member.Node] = member;
+                EvictIfFull(member.Node);
+                _introduced[member.Node] = member;
             }
 
-            OpenAndClose();
+            ReconcileLinks();
         }
     }
 
-    private void MakeRoomFor(string node)
+    private void EvictIfFull(string node)
     {
-        if (_unnamed.Count >= Configuration.MaxMembers && !_unnamed.ContainsKey(node))
+        if (_introduced.Count >= Configuration.MaxMembers && !_introduced.ContainsKey(node))
         {
-            var leastNeeded = _unnamed.Values.FirstOrDefault(m => _named.Any(named => named.Id == m.Id)) ?? _unnamed.Values.First();
-            _unnamed.Remove(leastNeeded.Node);
+            var evicted = _introduced.Values.FirstOrDefault(m => _configured.Any(configured => configured.Id == m.Id)) ?? _introduced.Values.First();
+            _introduced.Remove(evicted.Node);
         }
     }
 
     /// <summary>
     /// Keeps links to exactly the configured and introduced members. If both give an address, the configuration wins.
     /// </summary>
-    private void OpenAndClose()
+    private void ReconcileLinks()
     {
         if (_closed)
         {
             return;
         }
 
-        var wanted = _named.Concat(_unnamed.Values).Where(m => m.Id != _identity.Member).DistinctBy(m => m.Id).ToDictionary(m => m.Id);
+        var wanted = _configured.Concat(_introduced.Values).Where(m => m.Id != _identity.Member).DistinctBy(m => m.Id).ToDictionary(m => m.Id);
         foreach (var (id, links) in _links)
         {
             if (!wanted.TryGetValue(id, out var member) || member.Address != links.Address)
@@ -157,7 +157,7 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     private Links Open(Member member)
     {
         Task<OpenLink> DialAsync(CancellationToken cancel) => _channels.LinkAsync(member.Node, member.Address, PeerProtocol.Messages, cancel);
-        LinkOpening Opening(OpenLink link) => PeerProtocol.OpeningOf(_identity, link.Source is { } source ? _own.ToldFrom(source) : _own.Current);
+        LinkOpening Opening(OpenLink link) => PeerProtocol.OpeningOf(_identity, link.Source is { } source ? _own.AdvertisedFor(source) : _own.Current);
         return new Links(
             member.Node,
             member.Address,
@@ -174,14 +174,14 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
 
         foreach (var moved in answer.Moved)
         {
-            if (RecordedOf(moved.NodeId) is { } recorded)
+            if (ConfiguredAddressOf(moved.NodeId) is { } recorded)
             {
-                _channels.Places.Heard(moved.NodeId, moved.Address, recorded);
+                _channels.Addresses.AddHint(moved.NodeId, moved.Address, recorded);
             }
         }
     }
 
-    private string? RecordedOf(string node) => _named.FirstOrDefault(member => member.Node == node && member.Id != _identity.Member)?.Address;
+    private string? ConfiguredAddressOf(string node) => _configured.FirstOrDefault(member => member.Node == node && member.Id != _identity.Member)?.Address;
 
     /// <summary>Reopens the links, because a connection attempt to the previous address would take seconds to fail.</summary>
     private void Redial(string node)
@@ -194,7 +194,7 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
                 _ = CloseAsync(links);
             }
 
-            OpenAndClose();
+            ReconcileLinks();
         }
     }
 

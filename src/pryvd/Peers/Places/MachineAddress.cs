@@ -9,9 +9,9 @@ namespace Pryvd.Peers.Places;
 /// <param name="IsUp">Whether its interface has a link.</param>
 internal sealed record MachineAddress(IPAddress Address, bool HasGateway, bool IsBridge, bool IsUp)
 {
-    public static IReadOnlyList<MachineAddress> All() => [.. NetworkInterface.GetAllNetworkInterfaces().SelectMany(Of)];
+    public static IReadOnlyList<MachineAddress> All() => [.. NetworkInterface.GetAllNetworkInterfaces().SelectMany(FromInterface)];
 
-    private static IEnumerable<MachineAddress> Of(NetworkInterface device)
+    private static IEnumerable<MachineAddress> FromInterface(NetworkInterface device)
     {
         var properties = device.GetIPProperties();
         var isBridge = Directory.Exists($"/sys/class/net/{device.Name}/bridge");

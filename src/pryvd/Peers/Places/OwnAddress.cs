@@ -12,27 +12,27 @@ namespace Pryvd.Peers.Places;
 public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
 {
     /// <summary>Checking the routes to this many peers is sufficient.</summary>
-    private const int PeersAsked = 8;
+    private const int MaxPeersChecked = 8;
 
     /// <summary>
     /// Listing all addresses takes milliseconds. A node without peers repeats it at this interval, or when it has lost its
     /// address.
     /// </summary>
-    private static readonly TimeSpan ListPace = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ListInterval = TimeSpan.FromSeconds(10);
 
-    private readonly PeerNames _names = new(clock);
-    private readonly PeerNames _ownNames = new(clock);
+    private readonly PeerDnsCache _names = new(clock);
+    private readonly PeerDnsCache _ownNames = new(clock);
     private volatile IPAddress? _found;
     private long _listedAt;
 
     /// <summary>The host:port at which peers reach this node.</summary>
-    public string Current => ToldFrom(Local);
+    public string Current => AdvertisedFor(Local);
 
     /// <summary>
     /// The local IP address at which peers reach services on this machine. The configured address is used only if it belongs to
     /// this machine, since it may be a name that resolves to loopback here or an address behind NAT.
     /// </summary>
-    public IPAddress Local => IsBound ? options.Listen.Address : _found ??= AddressChoice.Among(null, [], Own);
+    public IPAddress Local => IsBound ? options.Listen.Address : _found ??= AddressSelector.Select(null, [], ListAddresses);
 
     private bool IsBound => !options.Listen.Address.Equals(IPAddress.Any) && !options.Listen.Address.Equals(IPAddress.IPv6Any);
 
@@ -40,11 +40,11 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
     /// Returns the host:port to advertise on a connection from <paramref name="source"/>. A machine in two networks has one for
     /// each.
     /// </summary>
-    public string ToldFrom(IPAddress source) => options.Advertise?.ToString()
+    public string AdvertisedFor(IPAddress source) => options.Advertise?.ToString()
         ?? new IPEndPoint(IsBound || !IsServed(source) ? Local : source, options.Listen.Port).ToString();
 
     /// <summary>Starts from the address that the cluster recorded for this node before the daemon started.</summary>
-    public void Recall(string address)
+    public void Restore(string address)
     {
         if (!IsBound && IPEndPoint.TryParse(address, out var last))
         {
@@ -54,7 +54,7 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
 
     /// <summary>Updates the address from the routes to the peers, resolving their names if necessary.</summary>
     /// <param name="peers">The host:port of each peer. Empty for a single node.</param>
-    public async Task LookAsync(IEnumerable<string> peers)
+    public async Task RefreshAsync(IEnumerable<string> peers)
     {
         if (IsBound)
         {
@@ -67,18 +67,18 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
             return;
         }
 
-        var known = await _names.ResolveAsync([.. peers.Take(PeersAsked)]);
-        if (known.Count > 0 || IsToBeListed())
+        var resolved = await _names.ResolveAsync([.. peers.Take(MaxPeersChecked)]);
+        if (resolved.Count > 0 || IsListingDue())
         {
-            _found = AddressChoice.Among(_found, [.. known.Select(SourceFor)], Own);
+            _found = AddressSelector.Select(_found, [.. resolved.Select(SourceFor)], ListAddresses);
         }
     }
 
-    private bool IsToBeListed() => _found is not { } found || clock.GetElapsedTime(_listedAt) > ListPace || !PeerRoutes.IsOwn(found);
+    private bool IsListingDue() => _found is not { } found || clock.GetElapsedTime(_listedAt) > ListInterval || !PeerRoutes.IsOwn(found);
 
     private IPAddress? SourceFor(IPAddress? peer) => peer is not null && IsServed(peer) ? PeerRoutes.SourceFor(peer) : null;
 
-    private IEnumerable<MachineAddress> Own()
+    private IEnumerable<MachineAddress> ListAddresses()
     {
         _listedAt = clock.GetTimestamp();
         return MachineAddress.All().Where(own => IsServed(own.Address));

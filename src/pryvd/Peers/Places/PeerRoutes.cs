@@ -16,7 +16,7 @@ internal static class PeerRoutes
         try
         {
             using var socket = new Socket(peer.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-            PreferLasting(socket);
+            PreferStableAddress(socket);
             socket.Connect(peer, port: 9);
             return (socket.LocalEndPoint as IPEndPoint)?.Address;
         }
@@ -30,7 +30,7 @@ internal static class PeerRoutes
     public static bool IsOwn(IPAddress address) => !IPAddress.IsLoopback(address) && address.Equals(SourceFor(address));
 
     /// <summary>Avoids the temporary IPv6 address that privacy extensions replace every day.</summary>
-    public static void PreferLasting(Socket socket)
+    public static void PreferStableAddress(Socket socket)
     {
         if (socket.AddressFamily == AddressFamily.InterNetworkV6)
         {

@@ -33,7 +33,7 @@ internal sealed class AppliedTail(
             _unread += entries.Count;
             if (onlyWhileRead && _unread > maxEntries)
             {
-                Forget();
+                DropAll();
                 _last += entries.Count;
                 return;
             }
@@ -61,7 +61,7 @@ internal sealed class AppliedTail(
     {
         lock (_gate)
         {
-            Forget();
+            DropAll();
             _last = snapshot;
         }
     }
@@ -70,7 +70,7 @@ internal sealed class AppliedTail(
     /// Returns the entries after an index, at least one if there are any, or null if the next entry is no longer buffered. An
     /// entry appears here shortly after it becomes visible in the state.
     /// </summary>
-    public IReadOnlyList<Entry>? TryRead(LogIndex after, int room)
+    public IReadOnlyList<Entry>? TryRead(LogIndex after, int remainingBytes)
     {
         lock (_gate)
         {
@@ -81,17 +81,17 @@ internal sealed class AppliedTail(
             }
 
             var found = new List<Entry>();
-            for (var index = after.Next(); index <= _last && (found.Count == 0 || room >= At(index)!.Size); index = index.Next())
+            for (var index = after.Next(); index <= _last && (found.Count == 0 || remainingBytes >= At(index)!.Size); index = index.Next())
             {
                 found.Add(At(index)!);
-                room -= At(index)!.Size;
+                remainingBytes -= At(index)!.Size;
             }
 
             return found;
         }
     }
 
-    private void Forget()
+    private void DropAll()
     {
         if (_count > 0)
         {

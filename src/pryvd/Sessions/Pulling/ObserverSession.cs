@@ -24,16 +24,16 @@ public sealed class ObserverSession : ClusterSession
     private readonly ReadRounds _reads;
     private readonly StateAge _age = new();
     private readonly Task _pulling;
-    private volatile UpstreamStanding? _upstream;
+    private volatile UpstreamStatus? _upstream;
     private volatile TaskCompletionSource _leaderMoved = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private LogIndex _checkpointed;
 
-    private ObserverSession(SessionParts parts, StateStore store, Epoch epoch)
-        : base(parts, store, hasLog: false)
+    private ObserverSession(SessionContext context, StateStore store, Epoch epoch)
+        : base(context, store, hasLog: false)
     {
         Epoch = epoch;
         _checkpointed = store.Applied;
-        _reads = new ReadRounds(() => LeaderIndex.AskAsync(this, _stop.Token));
+        _reads = new ReadRounds(() => ReadIndexClient.RequestAsync(this, _stop.Token));
         _pulling = Task.Run(() => new Puller(this, _stop.Token).RunAsync());
     }
 
@@ -41,22 +41,22 @@ public sealed class ObserverSession : ClusterSession
 
     public override Configuration Configuration => ConfigurationCodec.Decode(Store.Configuration);
 
-    public override PeerAt? Leader =>
-        _upstream is { Said.LeaderNode.Length: > 0 } upstream ? new PeerAt(upstream.Said.LeaderNode, upstream.Said.LeaderAddress) : null;
+    public override PeerEndpoint? Leader =>
+        _upstream is { Reported.LeaderNode.Length: > 0 } upstream ? new PeerEndpoint(upstream.Reported.LeaderNode, upstream.Reported.LeaderAddress) : null;
 
-    public override Term Term => new(_upstream?.Said.Term ?? Store.Position.Term.Value);
+    public override Term Term => new(_upstream?.Reported.Term ?? Store.Position.Term.Value);
 
-    public override LogIndex Commit => LogIndex.Max(new LogIndex(_upstream?.Said.Commit ?? 0), Store.Applied);
+    public override LogIndex Commit => LogIndex.Max(new LogIndex(_upstream?.Reported.Commit ?? 0), Store.Applied);
 
     public override bool Leads => false;
 
     public override Task LeaderMoved => _leaderMoved.Task;
 
-    public override TimeSpan? LeaderSilence => _upstream is { Said.AgeMs: >= 0 } upstream
-        ? TimeSpan.FromMilliseconds(upstream.Said.AgeMs) + Stopwatch.GetElapsedTime(upstream.HeardAt)
+    public override TimeSpan? LeaderSilence => _upstream is { Reported.AgeMs: >= 0 } upstream
+        ? TimeSpan.FromMilliseconds(upstream.Reported.AgeMs) + Stopwatch.GetElapsedTime(upstream.ReceivedAt)
         : null;
 
-    public override TimeSpan? Age => _age.Of(Store.Applied, Stopwatch.GetTimestamp());
+    public override TimeSpan? Age => _age.GetAge(Store.Applied, Stopwatch.GetTimestamp());
 
     public override Task<Exception?> Ended => _ended.Task;
 
@@ -66,7 +66,7 @@ public sealed class ObserverSession : ClusterSession
     /// </summary>
     public override long LastStepTimestamp => Stopwatch.GetTimestamp();
 
-    public override int? Depth => IsAttached && _upstream is { Said.Depth: >= 0 } upstream ? upstream.Said.Depth + 1 : null;
+    public override int? Depth => IsAttached && _upstream is { Reported.Depth: >= 0 } upstream ? upstream.Reported.Depth + 1 : null;
 
     /// <summary>
     /// A node in the Raft configuration is treated as a root of the pull tree, so an observer that is about to become a member
@@ -76,7 +76,7 @@ public sealed class ObserverSession : ClusterSession
         && !Configuration.Members.Values.Any(m => m.Node == NodeId);
 
     /// <summary>The current or most recent upstream.</summary>
-    public UpstreamStanding? Upstream => _upstream;
+    public UpstreamStatus? Upstream => _upstream;
 
     /// <summary>Whether the upstream has responded recently.</summary>
     public bool IsAttached { get; private set; }
@@ -86,20 +86,20 @@ public sealed class ObserverSession : ClusterSession
 
     /// <summary>Opens the state, runs the start checks and starts pulling.</summary>
     /// <exception cref="SessionException">This machine is a clone of the node, or its disk is an older copy.</exception>
-    public static async Task<ObserverSession> StartAsync(SessionParts parts, Epoch epoch, CancellationToken stop)
+    public static async Task<ObserverSession> StartAsync(SessionContext context, Epoch epoch, CancellationToken stop)
     {
-        var store = await parts.OpenStateAsync();
+        var store = await context.OpenStateAsync();
         try
         {
-            var self = store.Read().State.Nodes.Find(new Model.NodeId(parts.Identity.Cluster.NodeId)) is { } node ? new Member(MemberId.None, node.Id.Value, node.Address, MemberRole.Learner) : null;
+            var self = store.Read().State.Nodes.Find(new Model.NodeId(context.Identity.Cluster.NodeId)) is { } node ? new Member(MemberId.None, node.Id.Value, node.Address, MemberRole.Learner) : null;
             var known = ConfigurationCodec.Decode(store.Configuration).All;
-            var had = await StartCheck.RunAsync(new LogIdentity(Guid.ParseExact(parts.Identity.Cluster.ClusterId, "N"), MemberId.None, epoch), self is null ? known : known.Add(self), parts, stop);
-            if (had > LogIndex.Zero && parts.Counted.Starts > 0)
+            var acknowledged = await StartCheck.RunAsync(new LogIdentity(Guid.ParseExact(context.Identity.Cluster.ClusterId, "N"), MemberId.None, epoch), self is null ? known : known.Add(self), context, stop);
+            if (acknowledged > LogIndex.Zero && context.Counters.Starts > 0)
             {
-                throw SessionException.OfOldDisk(parts.Folder, store.Read().State);
+                throw SessionException.ForOutdatedDisk(context.Folder, store.Read().State);
             }
 
-            return new ObserverSession(parts, store, epoch);
+            return new ObserverSession(context, store, epoch);
         }
         catch
         {
@@ -141,15 +141,15 @@ public sealed class ObserverSession : ClusterSession
     }
 
     /// <summary>Records the upstream's status from a received frame.</summary>
-    internal void Hear(UpstreamStanding standing)
+    internal void UpdateUpstream(UpstreamStatus status)
     {
         var before = Leader;
-        (_upstream, IsAttached) = (standing, true);
-        if (standing.Said.StateAgeMs >= 0)
+        (_upstream, IsAttached) = (status, true);
+        if (status.Reported.StateAgeMs >= 0)
         {
             // The upstream's state was current StateAgeMs before it sent the frame.
-            var asOf = standing.HeardAt - (long)(standing.Said.StateAgeMs / 1000.0 * Stopwatch.Frequency);
-            _age.Heard(new LogIndex(standing.Said.Applied), Store.Applied, asOf);
+            var asOf = status.ReceivedAt - (long)(status.Reported.StateAgeMs / 1000.0 * Stopwatch.Frequency);
+            _age.RecordCommit(new LogIndex(status.Reported.Applied), Store.Applied, asOf);
         }
 
         if (before != Leader)
@@ -164,7 +164,7 @@ public sealed class ObserverSession : ClusterSession
 
     internal void Fail(Exception failure) => _ended.TrySetResult(failure);
 
-    internal void MeetEpoch(Epoch newer) => Outdated?.Invoke(newer);
+    internal void ReportNewerEpoch(Epoch newer) => Outdated?.Invoke(newer);
 
     private protected override async ValueTask CloseAsync()
     {

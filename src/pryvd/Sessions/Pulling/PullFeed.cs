@@ -12,8 +12,8 @@ namespace Pryvd.Sessions.Pulling;
 internal sealed class PullFeed(ClusterSession session, PullRequest request, IServerStreamWriter<PullFrame> stream, Action check, CancellationToken cancel)
 {
     private LogIndex _sent = new(request.Index);
-    private Task _moved = Task.CompletedTask;
-    private Task? _more;
+    private Task _leaderMoved = Task.CompletedTask;
+    private Task? _nextApplied;
 
     public async Task RunAsync()
     {
@@ -70,25 +70,25 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
 
     private async Task SendSnapshotAsync()
     {
-        if (!await session.Copies.Sending.WaitAsync(TimeSpan.Zero, cancel))
+        if (!await session.Copies.SendLimit.WaitAsync(TimeSpan.Zero, cancel))
         {
             throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Node {session.NodeName} is already sending the maximum number of snapshots; try another node, or retry later."));
         }
 
         try
         {
-            await SendCopyAsync();
+            await SendSnapshotChunksAsync();
         }
         finally
         {
-            session.Copies.Sending.Release();
+            session.Copies.SendLimit.Release();
         }
     }
 
-    private async Task SendCopyAsync()
+    private async Task SendSnapshotChunksAsync()
     {
         var (copy, content) = await session.Copies
-            .TakeAsync(index => index > _sent && (index >= session.Store.Applied || session.ReadApplied(index, 0) is not null), cancel);
+            .OpenAsync(index => index > _sent && (index >= session.Store.Applied || session.ReadApplied(index, 0) is not null), cancel);
         await using var open = content;
         var offset = copy.Id == request.SnapshotId ? Math.Clamp(request.SnapshotOffset, 0, copy.Size) : 0;
         content.Seek(offset, SeekOrigin.Begin);
@@ -96,14 +96,14 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
         do
         {
             var length = await content.ReadAtLeastAsync(buffer, (int)Math.Min(buffer.Length, copy.Size - offset), throwOnEndOfStream: true, cancel);
-            await SendAsync(new PullFrame { Snapshot = Piece(copy, offset, buffer.AsSpan(0, length)) });
+            await SendAsync(new PullFrame { Snapshot = CreateChunk(copy, offset, buffer.AsSpan(0, length)) });
             offset += length;
         }
         while (offset < copy.Size);
         _sent = copy.Position.Index;
     }
 
-    private static SnapshotPiece Piece(PullCopy copy, long offset, ReadOnlySpan<byte> data) => new()
+    private static SnapshotPiece CreateChunk(PullSnapshot copy, long offset, ReadOnlySpan<byte> data) => new()
     {
         Id = copy.Id,
         Index = copy.Position.Index.Value,
@@ -117,14 +117,14 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
     /// <summary>Waits until an entry is applied, the leader changes, or a heartbeat is due.</summary>
     private async Task WaitAsync()
     {
-        _more ??= session.Store.WaitAppliedAsync(_sent.Next(), cancel);
+        _nextApplied ??= session.Store.WaitAppliedAsync(_sent.Next(), cancel);
         using var woken = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var first = await Task.WhenAny(_more, _moved, session.Ended, Task.Delay(PullLimits.Heartbeat, woken.Token));
+        var first = await Task.WhenAny(_nextApplied, _leaderMoved, session.Ended, Task.Delay(PullLimits.HeartbeatInterval, woken.Token));
         await woken.CancelAsync();
         cancel.ThrowIfCancellationRequested();
-        if (first == _more)
+        if (first == _nextApplied)
         {
-            _more = null;
+            _nextApplied = null;
             await first;
         }
         else
@@ -138,15 +138,15 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
     {
         // Ends the stream if the observer's certificate has been revoked.
         check();
-        _moved = session.LeaderMoved;
-        frame.Standing = Standings.Of(session);
+        _leaderMoved = session.LeaderMoved;
+        frame.Standing = PullStatus.Create(session);
         try
         {
-            await stream.WriteAsync(frame, cancel).WaitAsync(PullLimits.Patience, cancel);
+            await stream.WriteAsync(frame, cancel).WaitAsync(PullLimits.WriteTimeout, cancel);
         }
         catch (TimeoutException)
         {
-            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"The stream was closed because the observer read nothing for {PullLimits.Patience.TotalSeconds} s; resume from the applied index."));
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"The stream was closed because the observer read nothing for {PullLimits.WriteTimeout.TotalSeconds} s; resume from the applied index."));
         }
     }
 }

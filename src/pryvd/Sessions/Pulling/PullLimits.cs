@@ -9,24 +9,24 @@ internal static class PullLimits
     public const int ChunkBytes = 256 << 10;
 
     /// <summary>How long a slow observer may leave frames unread before its stream is closed.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>How often an idle upstream sends a heartbeat.</summary>
-    public static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>An upstream that sends nothing for this long is considered dead.</summary>
-    public static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan UpstreamTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
     /// An upstream that has not heard from a leader for this long is partitioned or slow, so another one is tried.
     /// </summary>
-    public static readonly TimeSpan Stale = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan MaxLeaderContactAge = TimeSpan.FromSeconds(5);
 
     /// <summary>Exceeds the depth of any planned tree. An observer at this depth waits for a better upstream.</summary>
     public const int MaxDepth = 12;
 
     /// <summary>Maximum number of alternative upstreams listed in a rejection.</summary>
-    public const int Alternatives = 8;
+    public const int MaxAlternatives = 8;
 
     /// <summary>The trailer that lists the alternative upstreams, as ID@ADDRESS,…</summary>
     public const string AlternativesTrailer = "pryvd-upstreams";

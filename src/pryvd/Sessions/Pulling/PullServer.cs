@@ -15,18 +15,18 @@ internal static class PullServer
     {
         if (request.Epoch < session.Epoch.Value)
         {
-            await stream.WriteAsync(new PullFrame { NewerEpoch = session.Epoch.Value, Standing = Standings.Of(session) }, cancel);
+            await stream.WriteAsync(new PullFrame { NewerEpoch = session.Epoch.Value, Standing = PullStatus.Create(session) }, cancel);
             return;
         }
 
         if (!session.MayServe)
         {
-            throw Refuse(session, child, StatusCode.Unavailable, "it has no upstream of its own now");
+            throw Reject(session, child, StatusCode.Unavailable, "it has no upstream of its own now");
         }
 
         var members = session.Configuration.Members.Count;
-        using var slot = session.Pulls.TryTake(child, TreeShape.Capacity(session.Leads, members))
-            ?? throw Refuse(session, child, StatusCode.ResourceExhausted, session.Leads ? "it is the leader and serves only a few observers" : "all of its observer slots are in use");
+        using var slot = session.Pulls.TryAcquire(child, TreeShape.Capacity(session.Leads, members))
+            ?? throw Reject(session, child, StatusCode.ResourceExhausted, session.Leads ? "it is the leader and serves only a few observers" : "all of its observer slots are in use");
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel, slot.Ended);
         try
         {
@@ -34,23 +34,23 @@ internal static class PullServer
         }
         catch (OperationCanceledException) when (slot.Ended.IsCancellationRequested && !cancel.IsCancellationRequested)
         {
-            throw Refuse(session, child, StatusCode.Unavailable, "the observer's slot was reclaimed");
+            throw Reject(session, child, StatusCode.Unavailable, "the observer's slot was reclaimed");
         }
         catch (Exception failure) when (failure is StoreException or Pryv.Consensus.Log.DiskException or Pryv.Consensus.Log.LogDamageException or ObjectDisposedException)
         {
-            throw Refuse(session, child, StatusCode.Unavailable, failure.Message);
+            throw Reject(session, child, StatusCode.Unavailable, failure.Message);
         }
     }
 
-    private static RpcException Refuse(ClusterSession session, string child, StatusCode code, string why)
+    private static RpcException Reject(ClusterSession session, string child, StatusCode code, string reason)
     {
         var others = Upstreams.Known(session)
             .Where(n => n.Node != child && n.Node != session.NodeId && (n.IsMember || UpstreamPlan.Precedes(n.Node, child) || session.Pulls.Children.Contains(n.Node)))
             .OrderBy(n => n.IsMember)
-            .Take(PullLimits.Alternatives)
+            .Take(PullLimits.MaxAlternatives)
             .Select(n => $"{n.Node}@{n.Address}");
         return new RpcException(
-            new Status(code, $"Node {session.NodeName} cannot be an upstream now: {why}; try another node."),
+            new Status(code, $"Node {session.NodeName} cannot be an upstream now: {reason}; try another node."),
             new Metadata { { PullLimits.AlternativesTrailer, string.Join(',', others) } });
     }
 }

@@ -27,7 +27,7 @@ internal sealed class PullSlots
     }
 
     /// <summary>Returns a slot, or null if all slots are in use or the session is closing.</summary>
-    public Slot? TryTake(string child, int capacity)
+    public Slot? TryAcquire(string child, int capacity)
     {
         lock (_gate)
         {
@@ -36,9 +36,9 @@ internal sealed class PullSlots
                 return null;
             }
 
-            if (_taken.Remove(child, out var former))
+            if (_taken.Remove(child, out var previous))
             {
-                former.End();
+                previous.End();
             }
 
             _open++;

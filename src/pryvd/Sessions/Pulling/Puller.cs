@@ -11,9 +11,9 @@ namespace Pryvd.Sessions.Pulling;
 internal sealed class Puller(ObserverSession session, CancellationToken stop)
 {
     private readonly UpstreamChoice _choice = new();
-    private readonly SnapshotIntake _intake = new(session);
+    private readonly PullSnapshotReceiver _intake = new(session);
     private readonly long _started = Stopwatch.GetTimestamp();
-    private IReadOnlyList<TreeNode> _told = [];
+    private IReadOnlyList<TreeNode> _suggested = [];
 
     public async Task RunAsync()
     {
@@ -23,7 +23,7 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
             {
                 var candidates = Upstreams.Candidates(session);
                 var planned = session.Store.Applied > Pryv.Consensus.LogIndex.Zero;
-                var (upstream, wait) = _choice.Next(planned ? candidates : [.. candidates, .. _told], Now);
+                var (upstream, wait) = _choice.Next(planned ? candidates : [.. candidates, .. _suggested], Now);
                 if (upstream is null)
                 {
                     await Task.Delay(wait, stop);
@@ -51,13 +51,13 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
     {
         try
         {
-            await new PullStream(session, upstream, planned, _intake, () => HasBetter(upstream)).RunAsync(() => Served(upstream), stop);
-            session.Parts.Logger.LogDebug("A better upstream than {Upstream} may be available", upstream.Address);
+            await new PullStream(session, upstream, planned, _intake, () => HasBetter(upstream)).RunAsync(() => OnConnected(upstream), stop);
+            session.Context.Logger.LogDebug("A better upstream than {Upstream} may be available", upstream.Address);
         }
         catch (Exception failure) when (failure is RpcException or IOException or InvalidOperationException && !stop.IsCancellationRequested)
         {
             _choice.Failed(upstream.Node, Now, Random.Shared.NextDouble());
-            _told = failure is RpcException refusal ? Alternatives(refusal) : [];
+            _suggested = failure is RpcException rejection ? Alternatives(rejection) : [];
             Log(upstream, failure);
         }
         finally
@@ -66,11 +66,11 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
         }
     }
 
-    private void Served(TreeNode upstream)
+    private void OnConnected(TreeNode upstream)
     {
         _choice.Served(upstream.Node);
         session.Notices.Clear(upstream.Node);
-        session.Parts.Logger.LogInformation("Pulling from {Upstream}", upstream.Address);
+        session.Context.Logger.LogInformation("Pulling from {Upstream}", upstream.Address);
     }
 
     private bool HasBetter(TreeNode upstream) => _choice.HasBetter(Upstreams.Candidates(session), upstream.Node, Now);
@@ -78,9 +78,9 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
     private void Log(TreeNode upstream, Exception failure)
     {
         var reason = failure is RpcException { Status: var status } ? status.Detail : failure.Message;
-        if (session.Notices.Put(upstream.Node, PeerNotice.Of(failure, reason), session.Parts.Clock))
+        if (session.Notices.Record(upstream.Node, PeerNotice.From(failure, reason), session.Context.Clock))
         {
-            session.Parts.Logger.LogInformation("Disconnected from upstream {Upstream}: {Reason}", upstream.Address, reason);
+            session.Context.Logger.LogInformation("Disconnected from upstream {Upstream}: {Reason}", upstream.Address, reason);
         }
     }
 
@@ -88,10 +88,10 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
     /// Returns the upstreams listed in a rejection. A node without state needs them, because it knows only the nodes that it
     /// joined through.
     /// </summary>
-    private static IReadOnlyList<TreeNode> Alternatives(RpcException refusal)
+    private static IReadOnlyList<TreeNode> Alternatives(RpcException rejection)
     {
-        var named = refusal.Trailers.FirstOrDefault(t => t.Key == PullLimits.AlternativesTrailer)?.Value ?? "";
-        return [.. named.Split(',', StringSplitOptions.RemoveEmptyEntries).Take(PullLimits.Alternatives)
+        var named = rejection.Trailers.FirstOrDefault(t => t.Key == PullLimits.AlternativesTrailer)?.Value ?? "";
+        return [.. named.Split(',', StringSplitOptions.RemoveEmptyEntries).Take(PullLimits.MaxAlternatives)
             .Select(t => t.Split('@', 2)).Where(t => t.Length == 2).Select(t => new TreeNode(t[0], t[1], "", false))];
     }
 }

@@ -16,7 +16,7 @@ internal static class Upstreams
             .DistinctBy(m => m.Node)
             .ToList();
         var isMember = members.Select(m => m.Node).ToHashSet(StringComparer.Ordinal);
-        var observers = nodes.Living
+        var observers = nodes.Active
             .Where(n => n.State is NodeState.Ready or NodeState.Draining or NodeState.Maintenance && !isMember.Contains(n.Id.Value))
             .Select(n => new TreeNode(n.Id.Value, n.Address, n.Datacenter, false));
         return [.. members, .. observers];
@@ -25,12 +25,12 @@ internal static class Upstreams
     /// <summary>Returns this node's upstream candidates, or the nodes that it joined through if it knows no others yet.</summary>
     public static IReadOnlyList<TreeNode> Candidates(ClusterSession session)
     {
-        var candidates = UpstreamPlan.Candidates(session.NodeId, ZoneOf(session), Known(session), session.Leader?.Node);
+        var candidates = UpstreamPlan.Candidates(session.NodeId, DatacenterOf(session), Known(session), session.Leader?.Node);
         return candidates.Count > 0
             ? candidates
-            : [.. session.Parts.Peers.Read().Where(p => p.Node != session.NodeId).Select(p => new TreeNode(p.Node, p.Address, "", true))];
+            : [.. session.Context.Peers.Read().Where(p => p.Node != session.NodeId).Select(p => new TreeNode(p.Node, p.Address, "", true))];
     }
 
-    public static string ZoneOf(ClusterSession session) =>
-        session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId))?.Datacenter ?? session.Parts.Datacenter;
+    public static string DatacenterOf(ClusterSession session) =>
+        session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId))?.Datacenter ?? session.Context.Datacenter;
 }

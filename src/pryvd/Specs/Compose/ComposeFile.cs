@@ -7,25 +7,25 @@ namespace Pryvd.Specs.Compose;
 /// <summary>Converts a compose file to component files, one per service.</summary>
 public static class ComposeFile
 {
-    public static bool IsOne(string text) => YamlTreeReader.Read("", text, hasAliases: true).Documents is [YamlMap document, ..] && document.Find("component") is null && document.Find("services") is YamlMap;
+    public static bool IsComposeFile(string text) => YamlTreeReader.Read("", text, hasAliases: true).Documents is [YamlMap document, ..] && document.Find("component") is null && document.Find("services") is YamlMap;
 
     /// <summary>Imports a compose file.</summary>
     /// <param name="file">The file name, used in notes.</param>
-    /// <param name="around">Provides the variables and files that the compose file references.</param>
-    public static ImportedComponents Import(string file, string yaml, ComposeSurroundings around)
+    /// <param name="environment">Provides the variables and files that the compose file references.</param>
+    public static ImportedComponents Import(string file, string yaml, ComposeEnvironment environment)
     {
-        var notes = new Notes(file, Advice.For);
-        var texts = new Texts(around, notes);
-        var (document, read, fault) = Open(file, yaml, texts, around);
+        var notes = new ImportNotes(file, ComposeAdvice.For);
+        var interpolator = new ComposeInterpolator(environment, notes);
+        var (document, read, fault) = Open(file, yaml, interpolator, environment);
         if (document is null)
         {
             return new ImportedComponents([], [], fault);
         }
 
-        var components = Components(read, document, texts, notes, around);
+        var components = Components(read, document, interpolator, notes, environment);
         return new ImportedComponents(components, notes.All(), null)
         {
-            Secrets = [.. components.SelectMany(component => texts.SecretsIn(component.Yaml).Select(secret => new ImportedSecret(component.Name, secret.Key, secret.Value)))],
+            Secrets = [.. components.SelectMany(component => interpolator.SecretsIn(component.Yaml).Select(secret => new ImportedSecret(component.Name, secret.Key, secret.Value)))],
         };
     }
 
@@ -33,13 +33,13 @@ public static class ComposeFile
     /// Loads the project and checks that each service has a valid name and settings. Returns the document and all text read for
     /// it, or a null document and the error.
     /// </summary>
-    internal static (YamlMap? Document, string Text, SpecFault? Fault) Open(string file, string yaml, Texts texts, ComposeSurroundings around)
+    internal static (YamlMap? Document, string Text, SpecFault? Fault) Open(string file, string yaml, ComposeInterpolator interpolator, ComposeEnvironment environment)
     {
-        var project = new ProjectDocument(texts, around);
-        var (document, unreadable) = project.Read(file, yaml);
-        if (unreadable is not null)
+        var project = new ProjectDocument(interpolator, environment);
+        var (document, readFault) = project.Read(file, yaml);
+        if (readFault is not null)
         {
-            return (null, "", unreadable);
+            return (null, "", readFault);
         }
 
         if (document!.Find("services") is not YamlMap { Entries.Count: > 0 } services)
@@ -47,16 +47,16 @@ public static class ComposeFile
             return (null, "", new SpecFault(file, 1, 1, "no services found; a compose file needs 'services', with each service's name and settings below it"));
         }
 
-        if (ImportedComponents.TooMany(file, services.Entries.Count) is { } fault)
+        if (ImportedComponents.ValidateCount(file, services.Entries.Count) is { } fault)
         {
             return (null, "", fault);
         }
 
-        var (at, reason) = services.Entries.Select(entry => (entry.Key.At, FaultOf(entry))).FirstOrDefault(found => found.Item2 is not null);
+        var (at, reason) = services.Entries.Select(entry => (entry.Key.At, ValidateService(entry))).FirstOrDefault(found => found.Item2 is not null);
         return reason is null ? (document, project.Text, null) : (null, "", new SpecFault(at.File ?? file, at.Line, at.Column, reason));
     }
 
-    private static string? FaultOf(KeyValuePair<YamlText, YamlNode> service)
+    private static string? ValidateService(KeyValuePair<YamlText, YamlNode> service)
     {
         if (!SpecRules.IsComponentName(service.Key.Value))
         {
@@ -66,40 +66,40 @@ public static class ComposeFile
         return service.Value is not YamlMap ? $"service '{service.Key.Value}' has no settings; give it at least an image" : null;
     }
 
-    private static IReadOnlyList<ImportedComponent> Components(string yaml, YamlMap document, Texts texts, Notes notes, ComposeSurroundings around)
+    private static IReadOnlyList<ImportedComponent> Components(string yaml, YamlMap document, ComposeInterpolator interpolator, ImportNotes notes, ComposeEnvironment environment)
     {
-        var whole = new Section(document, texts, notes);
-        var sections = ((YamlMap)document.Find("services")!).Entries.Select(entry => (entry.Key, Section: new Section((YamlMap)entry.Value, texts, notes))).ToList();
-        texts.Learn(sections.Select(service => (service.Key.Value, service.Section)));
-        var project = ProjectFacts.Of(yaml, whole, sections.ToDictionary(service => service.Key.Value, service => service.Section, StringComparer.Ordinal), texts);
-        NoteRest(whole);
-        var others = new Neighbours([.. sections.Select(service => ServiceReader.Read(service.Key, service.Section, texts, around, project))]);
-        return [.. others.InOrder().Select(service => Checked(service, new ServiceComponent(service, others, project, around).Write()))];
+        var root = new ComposeSection(document, interpolator, notes);
+        var sections = ((YamlMap)document.Find("services")!).Entries.Select(entry => (entry.Key, Section: new ComposeSection((YamlMap)entry.Value, interpolator, notes))).ToList();
+        interpolator.CollectSecrets(sections.Select(service => (service.Key.Value, service.Section)));
+        var project = ProjectInfo.Create(yaml, root, sections.ToDictionary(service => service.Key.Value, service => service.Section, StringComparer.Ordinal), interpolator);
+        NoteTopLevelKeys(root);
+        var others = new ServiceGraph([.. sections.Select(service => ServiceReader.Read(service.Key, service.Section, interpolator, environment, project))]);
+        return [.. others.InDependencyOrder().Select(service => CheckComponent(service, new ServiceComponent(service, others, project, environment).Write()))];
     }
 
-    private static ImportedComponent Checked(Service service, string yaml)
+    private static ImportedComponent CheckComponent(Service service, string yaml)
     {
-        Refusals.Of(service.Name, yaml).ToList().ForEach(refusal => service.Keys.Note(service.Key.At, service.Name, refusal));
+        ImportValidator.Validate(service.Name, yaml).ToList().ForEach(rejection => service.Keys.AddNote(service.Key.At, service.Name, rejection));
         return new ImportedComponent(service.Name, yaml);
     }
 
-    private static void NoteRest(Section document)
+    private static void NoteTopLevelKeys(ComposeSection document)
     {
         document.Take("services");
         document.Take("version");
         if (document.Text("name") is not null)
         {
-            document.Note("name", "component names are cluster-wide; rename any that another application also uses");
+            document.AddNote("name", "component names are cluster-wide; rename any that another application also uses");
         }
 
         foreach (var (name, volume) in (document.Take("volumes") as YamlMap)?.Entries ?? [])
         {
             if (volume is YamlMap map && map.Find("external") is not null)
             {
-                document.Note(name.At, "volumes", "in pryvd a volume is a folder on the node of its instance; copy the existing data there, see docs/import.md");
+                document.AddNote(name.At, "volumes", "in pryvd a volume is a folder on the node of its instance; copy the existing data there, see docs/import.md");
             }
         }
 
-        document.NoteRest();
+        document.NoteUnusedKeys();
     }
 }

@@ -8,80 +8,80 @@ public static partial class ComposeProject
 {
     /// <summary>Imports a compose project.</summary>
     /// <param name="file">Name of the compose file, used in notes.</param>
-    /// <param name="around">Provides the variables and files that the compose file references.</param>
-    public static ImportedProject Import(string file, string yaml, ComposeSurroundings around)
+    /// <param name="environment">Provides the variables and files that the compose file references.</param>
+    public static ImportedProject Import(string file, string yaml, ComposeEnvironment environment)
     {
-        var notes = new Notes(file, PartAdvice.For);
-        var texts = new Texts(around, notes, tellsEach: false);
-        var (document, read, fault) = ComposeFile.Open(file, yaml, texts, around);
+        var notes = new ImportNotes(file, PartAdvice.For);
+        var interpolator = new ComposeInterpolator(environment, notes, notesEachSecret: false);
+        var (document, read, fault) = ComposeFile.Open(file, yaml, interpolator, environment);
         if (document is null)
         {
             return new ImportedProject("", "", [], new Dictionary<string, string>(), [], fault);
         }
 
-        if (OwnKeys.Renamed(document) is { } place)
+        if (ExtensionKeys.FindRename(document) is { } position)
         {
-            return new ImportedProject("", "", [], new Dictionary<string, string>(), [], new SpecFault(place.File ?? file, place.Line, place.Column, "the component always has the project's name; set 'name' at the top of the file instead"));
+            return new ImportedProject("", "", [], new Dictionary<string, string>(), [], new SpecFault(position.File ?? file, position.Line, position.Column, "the component always has the project's name; set 'name' at the top of the file instead"));
         }
 
-        var whole = new Section(document, texts, notes);
-        var name = NameOf(whole, texts, around);
-        texts.Project = name;
-        var files = new ProjectFiles(whole, around);
-        var project = new ProjectComponent(name, whole, Services(read, whole, texts, notes, around), files, around);
-        var component = OwnKeys.Into(project.Write(), document);
-        var secrets = texts.SecretsIn(component).Concat(files.Secrets).DistinctBy(secret => secret.Key).ToDictionary(StringComparer.Ordinal);
-        if (secrets.Count > 0 && !around.IsApplied)
+        var root = new ComposeSection(document, interpolator, notes);
+        var name = NameOf(root, interpolator, environment);
+        interpolator.Project = name;
+        var files = new ProjectFiles(root, environment);
+        var project = new ProjectComponent(name, root, ActiveServices(read, root, interpolator, notes, environment), files, environment);
+        var component = ExtensionKeys.MergeInto(project.Write(), document);
+        var secrets = interpolator.SecretsIn(component).Concat(files.Secrets).DistinctBy(secret => secret.Key).ToDictionary(StringComparer.Ordinal);
+        if (secrets.Count > 0 && !environment.IsApplied)
         {
-            whole.Note(new Place(1, 1), "secrets", $"{string.Join(", ", secrets.Keys)}: left out of the component because they look like secrets; {SealedValues.Command([file, .. around.Others ?? []])} sets them in the cluster");
+            root.AddNote(new SourcePosition(1, 1), "secrets", $"{string.Join(", ", secrets.Keys)}: left out of the component because they look like secrets; {SecretExtractor.Command([file, .. environment.OverrideFiles ?? []])} sets them in the cluster");
         }
 
-        Refusals.Of(name, component, TextsOf(component, files, around)).ToList().ForEach(refusal => whole.Note(whole.PlaceOf("services") is { File: null } at ? at : new Place(1, 1), "services", refusal));
-        return new ImportedProject(name, component, project.Folders, secrets, notes.All(), null) { Unset = texts.Unset };
+        ImportValidator.Validate(name, component, ReferencedFiles(component, files, environment)).ToList().ForEach(rejection => root.AddNote(root.PositionOf("services") is { File: null } at ? at : new SourcePosition(1, 1), "services", rejection));
+        return new ImportedProject(name, component, project.Folders, secrets, notes.All(), null) { Unset = interpolator.Unset };
     }
 
     /// <summary>
     /// Returns the text of the files that the component references, whether they come from the project or from x-pryvd keys.
     /// </summary>
-    private static Dictionary<string, string> TextsOf(string component, ProjectFiles files, ComposeSurroundings around) =>
-        SpecFiles.TemplatePaths(component).Select(path => (Path: path, Text: files.Beside.GetValueOrDefault(path) ?? around.Configuration(path)))
+    private static Dictionary<string, string> ReferencedFiles(string component, ProjectFiles files, ComposeEnvironment environment) =>
+        SpecFiles.TemplatePaths(component).Select(path => (Path: path, Text: files.ExternalFiles.GetValueOrDefault(path) ?? environment.ReadConfigFile(path)))
             .Where(item => item.Text is not null).ToDictionary(item => item.Path, item => item.Text!, StringComparer.Ordinal);
 
     /// <summary>Determines the project name as compose does: from the environment, then the file, then the folder name.</summary>
-    private static string NameOf(Section document, Texts texts, ComposeSurroundings around)
+    private static string NameOf(ComposeSection document, ComposeInterpolator interpolator, ComposeEnvironment environment)
     {
-        var given = document.Text("name");
-        var names = new[] { texts.ValueOf("COMPOSE_PROJECT_NAME"), given, around.Folder.TrimEnd('/').Split('/')[^1], "project" };
-        return names.Select(name => Foreign().Replace((name ?? "").ToLowerInvariant(), "").TrimStart('-', '_')).First(name => name.Length > 0);
+        var declared = document.Text("name");
+        var names = new[] { interpolator.ValueOf("COMPOSE_PROJECT_NAME"), declared, environment.Folder.TrimEnd('/').Split('/')[^1], "project" };
+        return names.Select(name => InvalidCharacters().Replace((name ?? "").ToLowerInvariant(), "").TrimStart('-', '_')).First(name => name.Length > 0);
     }
 
     /// <summary>Returns the services that compose would start.</summary>
-    private static IReadOnlyList<Service> Services(string yaml, Section document, Texts texts, Notes notes, ComposeSurroundings around)
+    private static IReadOnlyList<Service> ActiveServices(string yaml, ComposeSection document, ComposeInterpolator interpolator, ImportNotes notes, ComposeEnvironment environment)
     {
-        var profiles = (texts.ValueOf("COMPOSE_PROFILES") ?? "").Split(',', StringSplitOptions.TrimEntries);
-        var all = ((YamlMap)document.Take("services")!).Entries.Select(service => (service.Key, Section: new Section((YamlMap)service.Value, texts, notes))).ToList();
-        texts.Learn(all.Select(service => (service.Key.Value, service.Section)));
+        var profiles = (interpolator.ValueOf("COMPOSE_PROFILES") ?? "").Split(',', StringSplitOptions.TrimEntries);
+        var all = ((YamlMap)document.Take("services")!).Entries.Select(service => (service.Key, Section: new ComposeSection((YamlMap)service.Value, interpolator, notes))).ToList();
+        interpolator.CollectSecrets(all.Select(service => (service.Key.Value, service.Section)));
         var sections = all.Where(service => IsActive(service.Key, service.Section, profiles)).ToList();
-        var project = ProjectFacts.Of(yaml, document, sections.ToDictionary(service => service.Key.Value, service => service.Section, StringComparer.Ordinal), texts)
-            with { HasOwnProxy = sections.Exists(service => ProjectFacts.IsProxy(service.Section)) };
-        return [.. sections.Select(service => ServiceReader.Read(service.Key, service.Section, texts, around, project))];
+        var project = ProjectInfo.Create(yaml, document, sections.ToDictionary(service => service.Key.Value, service => service.Section, StringComparer.Ordinal), interpolator)
+            with { HasOwnProxy = sections.Exists(service => ProjectInfo.IsProxy(service.Section)) };
+        return [.. sections.Select(service => ServiceReader.Read(service.Key, service.Section, interpolator, environment, project))];
     }
 
     /// <summary>
     /// A service without profiles is always active. Any other service needs one of its profiles to be selected.
     /// </summary>
-    private static bool IsActive(YamlText name, Section service, string[] active)
+    private static bool IsActive(YamlText name, ComposeSection service, string[] active)
     {
-        var profiles = service.Texts("profiles");
+        var profiles = service.Strings("profiles");
         var isActive = profiles.Count == 0 || active.Contains("*") || profiles.Intersect(active, StringComparer.Ordinal).Any();
         if (!isActive)
         {
-            service.Note(name.At, name.Value, $"was skipped because its profile is not active; put COMPOSE_PROFILES={profiles[0]} in front of this command to include it");
+            service.AddNote(name.At, name.Value, $"was skipped because its profile is not active; put COMPOSE_PROFILES={profiles[0]} in front of this command to include it");
         }
 
         return isActive;
     }
 
     [GeneratedRegex("[^a-z0-9_-]+", RegexOptions.CultureInvariant)]
-    private static partial Regex Foreign();
+    private static partial Regex InvalidCharacters();
 }

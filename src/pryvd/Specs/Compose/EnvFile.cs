@@ -17,24 +17,24 @@ internal sealed partial class EnvFile
     /// <summary>The last known offset and its line number.</summary>
     private (int At, int Number) _line = (0, 1);
 
-    private EnvFile(string text, Func<string, string?> outside, IEnumerable<KeyValuePair<string, string?>> before)
+    private EnvFile(string text, Func<string, string?> lookup, IEnumerable<KeyValuePair<string, string?>> before)
     {
         before.ToList().ForEach(variable => _known[variable.Key] = variable.Value ?? "");
         _text = text.ReplaceLineEndings("\n");
-        _interpolation = new Interpolation(name => outside(name) ?? _known.GetValueOrDefault(name), _ => "", new Growth());
+        _interpolation = new Interpolation(name => lookup(name) ?? _known.GetValueOrDefault(name), _ => "", new ExpansionBudget());
     }
 
     /// <summary>Parses an env file.</summary>
-    /// <param name="outside">Looks up external variables. The file may also reference its own earlier variables.</param>
-    /// <param name="shown">Returns the text to use instead of a variable's value; null to use the value itself.</param>
+    /// <param name="lookup">Looks up external variables. The file may also reference its own earlier variables.</param>
+    /// <param name="mapValue">Returns the text to use instead of a variable's value; null to use the value itself.</param>
     /// <param name="before">Variables from earlier files.</param>
-    public static IReadOnlyList<Variable> Read(string text, Func<string, string?> outside, Func<Variable, string>? shown = null, IEnumerable<KeyValuePair<string, string?>>? before = null)
+    public static IReadOnlyList<Variable> Read(string text, Func<string, string?> lookup, Func<Variable, string>? mapValue = null, IEnumerable<KeyValuePair<string, string?>>? before = null)
     {
-        var file = new EnvFile(text, outside, before ?? []);
+        var file = new EnvFile(text, lookup, before ?? []);
         var variables = new List<Variable>();
         while (file.Next() is { } variable)
         {
-            variables.Add(variable.Value is null || shown is null ? variable : variable with { Value = shown(variable) });
+            variables.Add(variable.Value is null || mapValue is null ? variable : variable with { Value = mapValue(variable) });
             file._known[variable.Name] = variables[^1].Value ?? "";
         }
 

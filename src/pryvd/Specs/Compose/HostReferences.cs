@@ -9,19 +9,19 @@ namespace Pryvd.Specs.Compose;
 /// </summary>
 internal static partial class HostReferences
 {
-    private const int MostOfRange = 100;
+    private const int MaxHostsPerRange = 100;
 
     /// <summary>Replaces the host names in a value.</summary>
     /// <param name="setting">Name of the variable or option; empty for a positional argument.</param>
-    /// <param name="with">Returns the replacement for a host and its optional port, or null to keep the host.</param>
-    public static string Replace(string setting, string value, Func<string, int?, string?> with)
+    /// <param name="replacement">Returns the replacement for a host and its optional port, or null to keep the host.</param>
+    public static string Replace(string setting, string value, Func<string, int?, string?> replacement)
     {
-        var form = SettingOfHost().IsMatch(setting) && !value.Contains("://", StringComparison.Ordinal) ? List() : Address();
-        return form.Replace(value, match => (with(match.Groups["host"].Value, Port(match.Groups["port"].Value)) ?? match.Groups["host"].Value) + value[(match.Groups["host"].Index + match.Groups["host"].Length)..(match.Index + match.Length)]);
+        var pattern = HostSettingName().IsMatch(setting) && !value.Contains("://", StringComparison.Ordinal) ? List() : Address();
+        return pattern.Replace(value, match => (replacement(match.Groups["host"].Value, Port(match.Groups["port"].Value)) ?? match.Groups["host"].Value) + value[(match.Groups["host"].Index + match.Groups["host"].Length)..(match.Index + match.Length)]);
     }
 
     /// <summary>Returns each host in a value, with its port if one is given.</summary>
-    public static IReadOnlyList<(string Host, int? Port)> In(string setting, string value)
+    public static IReadOnlyList<(string Host, int? Port)> Find(string setting, string value)
     {
         var found = new List<(string, int?)>();
         Replace(setting, value, (host, port) =>
@@ -33,10 +33,10 @@ internal static partial class HostReferences
     }
 
     /// <summary>Expands host ranges that a program would expand itself: minio{1...4} means minio1 to minio4.</summary>
-    public static IEnumerable<string> OfRanges(string value) => Range().Matches(value).SelectMany(match =>
+    public static IEnumerable<string> ExpandRanges(string value) => Range().Matches(value).SelectMany(match =>
     {
         var (first, last) = (Number("first"), Number("last"));
-        return Enumerable.Range(first, Math.Clamp(last - first + 1, 0, MostOfRange)).Select(i => string.Create(CultureInfo.InvariantCulture, $"{match.Groups["before"].Value}{i}{match.Groups["after"].Value}"));
+        return Enumerable.Range(first, Math.Clamp(last - first + 1, 0, MaxHostsPerRange)).Select(i => string.Create(CultureInfo.InvariantCulture, $"{match.Groups["before"].Value}{i}{match.Groups["after"].Value}"));
 
         int Number(string group) => int.Parse(match.Groups[group].Value, NumberStyles.None, CultureInfo.InvariantCulture);
     });
@@ -57,5 +57,5 @@ internal static partial class HostReferences
     private static partial Regex List();
 
     [GeneratedRegex("HOST|ADDR|ENDPOINT|UPSTREAM|SERVERS?$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
-    private static partial Regex SettingOfHost();
+    private static partial Regex HostSettingName();
 }

@@ -7,12 +7,12 @@ namespace Pryvd.Specs.Compose;
 /// <c>${NAME:?message}</c>. Without the colon, an empty value counts as set. <c>$$</c> is a literal dollar sign.
 /// </summary>
 /// <param name="valueOf">Returns a variable's value, or null if it is not set.</param>
-/// <param name="withoutValue">Returns the text to use for a variable that has neither a value nor a default.</param>
-/// <param name="growth">The expansion limit, shared by all related texts.</param>
-/// <param name="withoutNeeded">Returns the text to use for an unset required variable; null to treat it like any other.</param>
-internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, string> withoutValue, Growth growth, Func<string, string>? withoutNeeded = null)
+/// <param name="onUnset">Returns the text to use for a variable that has neither a value nor a default.</param>
+/// <param name="budget">The expansion limit, shared by all related texts.</param>
+/// <param name="onRequiredUnset">Returns the text to use for an unset required variable; null to treat it like any other.</param>
+internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, string> onUnset, ExpansionBudget budget, Func<string, string>? onRequiredUnset = null)
 {
-    private const int DeepestDefault = 32;
+    private const int MaxDefaultDepth = 32;
 
     public string Fill(string text) => Fill(text, 0);
 
@@ -20,11 +20,11 @@ internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, 
     {
         var filled = new StringBuilder(text.Length);
         var at = 0;
-        var ends = text.Contains("${", StringComparison.Ordinal) ? Ends(text) : [];
+        var ends = text.Contains("${", StringComparison.Ordinal) ? MatchBraces(text) : [];
         while (text.IndexOf('$', at) is >= 0 and var dollar)
         {
             var (length, value) = Expression(text.AsSpan(dollar + 1), ends.GetValueOrDefault(dollar + 1) - dollar - 1, depth);
-            filled.Append(text, at, dollar - at).Append(growth.Takes(value.Length) ? value : text.AsSpan(dollar, length + 1));
+            filled.Append(text, at, dollar - at).Append(budget.TryConsume(value.Length) ? value : text.AsSpan(dollar, length + 1));
             at = dollar + 1 + length;
         }
 
@@ -56,16 +56,16 @@ internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, 
 
         return rest switch
         {
-            _ when length == 0 || depth == DeepestDefault => $"${{{expression}}}",
+            _ when length == 0 || depth == MaxDefaultDepth => $"${{{expression}}}",
             "" => ValueOf(name),
             ['-', .. var other] => value ?? Fill(other, depth + 1),
             ['+', .. var other] => value is null ? "" : Fill(other, depth + 1),
-            ['?', ..] => value ?? (withoutNeeded ?? withoutValue)(name),
+            ['?', ..] => value ?? (onRequiredUnset ?? onUnset)(name),
             _ => $"${{{expression}}}",
         };
     }
 
-    private string ValueOf(string name) => valueOf(name) ?? withoutValue(name);
+    private string ValueOf(string name) => valueOf(name) ?? onUnset(name);
 
     private static int NameLength(ReadOnlySpan<char> text)
     {
@@ -79,7 +79,7 @@ internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, 
     }
 
     /// <summary>Maps the position of each opening brace to the position of its closing brace.</summary>
-    private static Dictionary<int, int> Ends(string text)
+    private static Dictionary<int, int> MatchBraces(string text)
     {
         var (ends, open) = (new Dictionary<int, int>(), new Stack<int>());
         for (var at = 0; at < text.Length; at++)
@@ -102,13 +102,13 @@ internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, 
 /// Limits how much text interpolation may produce, because a few nested variables can expand to gigabytes. Past the limit,
 /// expressions are left unexpanded.
 /// </summary>
-internal sealed class Growth
+internal sealed class ExpansionBudget
 {
-    private int _left = 1 << 19;
+    private int _remaining = 1 << 19;
 
-    public bool Takes(int characters)
+    public bool TryConsume(int characters)
     {
-        _left -= Math.Min(characters, _left);
-        return _left > 0;
+        _remaining -= Math.Min(characters, _remaining);
+        return _remaining > 0;
     }
 }

@@ -5,17 +5,17 @@ namespace Pryvd.Specs.Compose;
 
 /// <summary>The named volumes of a compose file. An engine may back them with a host folder or a file server.</summary>
 /// <param name="volumes">The file's top-level 'volumes' section.</param>
-internal sealed class NamedVolumes(Section volumes, Texts texts)
+internal sealed class NamedVolumes(ComposeSection volumes, ComposeInterpolator interpolator)
 {
     /// <summary>Completes a service's volume with the top-level definition of its name.</summary>
-    public ServiceVolume Found(ServiceVolume volume)
+    public ServiceVolume Resolve(ServiceVolume volume)
     {
-        if (volume.IsPath || volume.IsTemporary || volume.Source.Length == 0 || volumes.Sub(volume.Source) is not { IsThere: true } described)
+        if (volume.IsPath || volume.IsTmpfs || volume.Source.Length == 0 || volumes.Child(volume.Source) is not { Exists: true } definition)
         {
             return volume;
         }
 
-        var (driver, options) = (described.Text("driver") ?? "local", described.Sub("driver_opts"));
+        var (driver, options) = (definition.Text("driver") ?? "local", definition.Child("driver_opts"));
         string? folder = null;
         if (driver == "local-persist")
         {
@@ -33,15 +33,15 @@ internal sealed class NamedVolumes(Section volumes, Texts texts)
 
         if (driver == "local" && options.Text("device") is { } device)
         {
-            string?[] words = [device, volume.Target, options.Text("type") ?? "none", options.Take("o") is { } given ? texts.Among(given) : null];
-            return volume with { Share = string.Join(' ', words.OfType<string>().Select(ShareText.Escape)) };
+            string?[] fields = [device, volume.Target, options.Text("type") ?? "none", options.Take("o") is { } mountOptions ? interpolator.ForArgument(mountOptions) : null];
+            return volume with { Share = string.Join(' ', fields.OfType<string>().Select(FstabEntry.Escape)) };
         }
 
         if (driver != "local")
         {
-            volumes.Note(volumes.PlaceOf(volume.Source), volume.Source, $"in compose the driver {Model.Clip.To(driver, 64)} provides this volume; in pryvd it is a folder of the home, which starts without the volume's data");
+            volumes.AddNote(volumes.PositionOf(volume.Source), volume.Source, $"in compose the driver {Model.Clip.To(driver, 64)} provides this volume; in pryvd it is a folder of the home, which starts without the volume's data");
         }
 
-        return volume with { IsExternal = described.IsTrue("external") || described.Look("external") is YamlMap };
+        return volume with { IsExternal = definition.IsTrue("external") || definition.Peek("external") is YamlMap };
     }
 }

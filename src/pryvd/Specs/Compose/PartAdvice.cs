@@ -7,7 +7,7 @@ internal static class PartAdvice
 {
     private const string Address = "the engine assigns the MAC address; a program that needs a specific one must stay in compose";
 
-    private static readonly HashSet<string> Silent = [.. """
+    private static readonly HashSet<string> IgnoredKeys = [.. """
         annotations labels attach container_name develop pull_policy expose links networks network_mode profiles scale
         deploy.labels deploy.mode deploy.endpoint_mode deploy.placement deploy.update_config deploy.rollback_config deploy.placement.constraints deploy.placement.preferences deploy.placement.max_replicas_per_node
         deploy.restart_policy.max_attempts deploy.restart_policy.window healthcheck.test logging.driver logging.options
@@ -16,11 +16,11 @@ internal static class PartAdvice
 
     public static string? For(string key)
     {
-        if (Silent.Contains(key))
+        if (IgnoredKeys.Contains(key))
         {
             return null;
         }
 
-        return key == "mac_address" ? Address : Advice.For(key);
+        return key == "mac_address" ? Address : ComposeAdvice.For(key);
     }
 }

@@ -11,29 +11,29 @@ namespace Pryvd.Specs.Compose;
 /// Writes the non-default engine settings of a service's container. Compose files and component files use the same names for
 /// them.
 /// </summary>
-/// <param name="given">The settings derived from the service's volumes, by name.</param>
+/// <param name="volumeSettings">The settings derived from the service's volumes, by name.</param>
 /// <param name="isLabelled">Whether a service reads container labels from the engine.</param>
-/// <param name="isOnNode">Whether the container uses the node's network, whose settings the engine cannot change.</param>
-/// <param name="around">Provides the files that settings reference.</param>
-internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, IReadOnlyList<string>> given, bool isLabelled, bool isOnNode, ComposeSurroundings around)
+/// <param name="usesHostNetwork">Whether the container uses the node's network, whose settings the engine cannot change.</param>
+/// <param name="environment">Provides the files that settings reference.</param>
+internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, IReadOnlyList<string>> volumeSettings, bool isLabelled, bool usesHostNetwork, ComposeEnvironment environment)
 {
     /// <summary>
     /// The capabilities that the GPU driver can provide to a container. The driver reads them from an environment variable.
     /// </summary>
     private static readonly string[] DriverCapabilities = ["compat32", "compute", "display", "graphics", "utility", "video"];
 
-    private static readonly Dictionary<string, string> Signs = new(StringComparer.Ordinal) { ["extra_hosts"] = ":", ["sysctls"] = "=", ["ulimits"] = "=" };
+    private static readonly Dictionary<string, string> Separators = new(StringComparer.Ordinal) { ["extra_hosts"] = ":", ["sysctls"] = "=", ["ulimits"] = "=" };
 
-    public void Write(ComponentText component)
+    public void Write(ComponentFileWriter component)
     {
-        var settings = ContainerSettings.All.Select(setting => (Setting: setting, Texts: Fitting(setting))).Where(item => item.Texts.Count > 0).ToList();
+        var settings = ContainerSettings.All.Select(setting => (Setting: setting, Texts: ValidValues(setting))).Where(item => item.Texts.Count > 0).ToList();
         if (settings.Count > 0)
         {
             component.Group("container", () => settings.ForEach(item => Write(component, item.Setting, item.Texts)));
         }
     }
 
-    private static void Write(ComponentText component, ContainerSetting setting, IReadOnlyList<string> texts)
+    private static void Write(ComponentFileWriter component, ContainerSetting setting, IReadOnlyList<string> values)
     {
         switch (setting.Kind)
         {
@@ -41,10 +41,10 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
                 component.Add(setting.Name, value: true);
                 break;
             case ContainerSettingKind.List:
-                component.Add(setting.Name, texts);
+                component.Add(setting.Name, values);
                 break;
             default:
-                component.Add(setting.Name, texts[0]);
+                component.Add(setting.Name, values[0]);
                 break;
         }
     }
@@ -54,15 +54,15 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
     /// </summary>
     public static IEnumerable<(string Name, string Value)> Variables(Service service)
     {
-        var wished = Reserved(service).OfType<YamlMap>().SelectMany(device => service.Keys.Of(device).Texts("capabilities")).Where(DriverCapabilities.Contains).Distinct().ToList();
-        return wished.Count == 0 || wished.All(name => name is "compute" or "utility") || service.Environment.Any(variable => variable.Name == "NVIDIA_DRIVER_CAPABILITIES") ? [] : [("NVIDIA_DRIVER_CAPABILITIES", string.Join(',', wished))];
+        var requested = RequestedGpus(service).OfType<YamlMap>().SelectMany(device => service.Keys.Wrap(device).Strings("capabilities")).Where(DriverCapabilities.Contains).Distinct().ToList();
+        return requested.Count == 0 || requested.All(name => name is "compute" or "utility") || service.Environment.Any(variable => variable.Name == "NVIDIA_DRIVER_CAPABILITIES") ? [] : [("NVIDIA_DRIVER_CAPABILITIES", string.Join(',', requested))];
     }
 
-    private IReadOnlyList<string> Fitting(ContainerSetting setting)
+    private IReadOnlyList<string> ValidValues(ContainerSetting setting)
     {
         if (setting.Kind == ContainerSettingKind.Size)
         {
-            return service.Keys.Amount(setting.Name, Amounts.Size, "a size") is { } size ? [size] : [];
+            return service.Keys.Amount(setting.Name, ComposeUnits.Size, "a size") is { } size ? [size] : [];
         }
 
         if (setting.Kind == ContainerSettingKind.Flag)
@@ -70,49 +70,49 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
             return service.Keys.IsTrue(setting.Name) ? ["true"] : [];
         }
 
-        var texts = TextsOf(setting.Name).Where(text => text.Length > 0).ToList();
-        if (isOnNode && setting.Name == "sysctls" && texts.RemoveAll(text => text.StartsWith("net.", StringComparison.Ordinal)) > 0)
+        var values = ValuesOf(setting.Name).Where(text => text.Length > 0).ToList();
+        if (usesHostNetwork && setting.Name == "sysctls" && values.RemoveAll(text => text.StartsWith("net.", StringComparison.Ordinal)) > 0)
         {
-            service.Keys.Note(setting.Name, "network sysctls belong to the node, because the container uses its network; set them on the node, in /etc/sysctl.d");
+            service.Keys.AddNote(setting.Name, "network sysctls belong to the node, because the container uses its network; set them on the node, in /etc/sysctl.d");
         }
 
-        foreach (var odd in texts.Where(text => !setting.Fits(text)))
+        foreach (var invalid in values.Where(text => !setting.Matches(text)))
         {
-            service.Keys.Note(setting.Name, $"'{Model.Clip.To(odd, 64)}' is left out; it must be {setting.Expected}");
+            service.Keys.AddNote(setting.Name, $"'{Model.Clip.To(invalid, 64)}' is left out; it must be {setting.Expected}");
         }
 
-        return [.. texts.Where(setting.Fits).GroupBy(text => text.Split('=')[0]).Select(same => setting.Name is "labels" or "sysctls" ? same.TakeLast(1) : same.Distinct()).SelectMany(same => same)];
+        return [.. values.Where(setting.Matches).GroupBy(text => text.Split('=')[0]).Select(same => setting.Name is "labels" or "sysctls" ? same.TakeLast(1) : same.Distinct()).SelectMany(same => same)];
     }
 
-    private IEnumerable<string> TextsOf(string name) => name switch
+    private IEnumerable<string> ValuesOf(string name) => name switch
     {
-        _ when given.TryGetValue(name, out var texts) => texts,
+        _ when volumeSettings.TryGetValue(name, out var values) => values,
         "labels" => isLabelled ? Labels() : [],
-        "gpus" => Processors(),
-        "tmpfs" => [.. service.Keys.Texts(name), .. service.Volumes.Where(volume => volume.IsTemporary).Select(volume => volume.Options.Length > 0 ? $"{volume.Target}:{volume.Options}" : volume.Target)],
-        "devices" => service.Keys.Items(name).Select(item => item is YamlMap map ? Device(service.Keys.Of(map)) : service.Keys.Fill(item)),
-        "security_opt" => service.Keys.Texts(name).Select(Confinement).OfType<string>(),
-        "memswap_limit" => service.Keys.Amount(name, text => text == "-1" ? text : Amounts.Bytes(text)?.ToString(CultureInfo.InvariantCulture), "a size") is { } limit and not "0" ? [limit] : [],
-        "cpu_shares" => service.Keys.Texts(name).Where(text => text != "0"),
-        _ when Signs.TryGetValue(name, out var sign) => Pairs(name, sign),
-        _ => service.Keys.Texts(name),
+        "gpus" => Gpus(),
+        "tmpfs" => [.. service.Keys.Strings(name), .. service.Volumes.Where(volume => volume.IsTmpfs).Select(volume => volume.Options.Length > 0 ? $"{volume.Target}:{volume.Options}" : volume.Target)],
+        "devices" => service.Keys.Items(name).Select(item => item is YamlMap map ? Device(service.Keys.Wrap(map)) : service.Keys.Fill(item)),
+        "security_opt" => service.Keys.Strings(name).Select(SecurityOption).OfType<string>(),
+        "memswap_limit" => service.Keys.Amount(name, text => text == "-1" ? text : ComposeUnits.Bytes(text)?.ToString(CultureInfo.InvariantCulture), "a size") is { } limit and not "0" ? [limit] : [],
+        "cpu_shares" => service.Keys.Strings(name).Where(text => text != "0"),
+        _ when Separators.TryGetValue(name, out var separator) => Pairs(name, separator),
+        _ => service.Keys.Strings(name),
     };
 
     /// <summary>Inlines a seccomp profile: it is a file next to the compose file, but engines expect its content.</summary>
-    private string? Confinement(string option)
+    private string? SecurityOption(string option)
     {
-        var words = option.Split(['=', ':'], 2);
-        if (words is not ["seccomp", not "unconfined" and not "builtin" and var path])
+        var fields = option.Split(['=', ':'], 2);
+        if (fields is not ["seccomp", not "unconfined" and not "builtin" and var path])
         {
             return option;
         }
 
-        if (around.Configuration(path) is { } text && YamlTreeReader.Read("", text, hasAliases: true).Documents is [YamlMap profile])
+        if (environment.ReadConfigFile(path) is { } text && YamlTreeReader.Read("", text, hasAliases: true).Documents is [YamlMap profile])
         {
             return $"seccomp={Json(profile)}";
         }
 
-        service.Keys.Note("security_opt", $"the profile {Model.Clip.To(path, 128)} cannot be read and was left out; put it at that path, and import again");
+        service.Keys.AddNote("security_opt", $"the profile {Model.Clip.To(path, 128)} cannot be read and was left out; put it at that path, and import again");
         return null;
     }
 
@@ -128,9 +128,9 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
 
     private static string Quoted(string text) => $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
 
-    private IEnumerable<string> Pairs(string name, string sign) => service.Keys.Take(name) is YamlMap map
-        ? map.Entries.Select(entry => entry.Key.Value + sign + (entry.Value is YamlMap limit ? Limit(service.Keys.Of(limit)) : service.Keys.Fill(Section.Scalar(entry.Value))))
-        : service.Keys.Texts(name);
+    private IEnumerable<string> Pairs(string name, string separator) => service.Keys.Take(name) is YamlMap map
+        ? map.Entries.Select(entry => entry.Key.Value + separator + (entry.Value is YamlMap limit ? Limit(service.Keys.Wrap(limit)) : service.Keys.Fill(ComposeSection.Scalar(entry.Value))))
+        : service.Keys.Strings(name);
 
     /// <summary>
     /// Returns the labels with secrets replaced, because programs read secrets from labels too. Only labels that reference a
@@ -139,29 +139,29 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
     private IEnumerable<string> Labels()
     {
         var labels = service.Keys.Take("labels") is YamlMap map
-            ? map.Entries.Select(entry => (Name: entry.Key.Value, Value: service.Keys.Kept(Section.Scalar(entry.Value))))
-            : service.Keys.Items("labels").Select(item => service.Keys.Kept(item).Split('=', 2)).Select(pair => (Name: pair[0], Value: pair.ElementAtOrDefault(1) ?? ""));
-        return labels.Select(label => $"{label.Name}={service.Keys.Seal(label.Name, label.Value)}").Select(label => Texts.HasVariable(label) ? Texts.ForComponent(label) : label);
+            ? map.Entries.Select(entry => (Name: entry.Key.Value, Value: service.Keys.FillWithoutSecrets(ComposeSection.Scalar(entry.Value))))
+            : service.Keys.Items("labels").Select(item => service.Keys.FillWithoutSecrets(item).Split('=', 2)).Select(pair => (Name: pair[0], Value: pair.ElementAtOrDefault(1) ?? ""));
+        return labels.Select(label => $"{label.Name}={service.Keys.Seal(label.Name, label.Value)}").Select(label => ComposeInterpolator.HasVariable(label) ? ComposeInterpolator.ForComponent(label) : label);
     }
 
-    private static string Limit(Section limit) => $"{limit.Text("soft") ?? limit.Text("hard")}:{limit.Text("hard") ?? limit.Text("soft")}";
+    private static string Limit(ComposeSection limit) => $"{limit.Text("soft") ?? limit.Text("hard")}:{limit.Text("hard") ?? limit.Text("soft")}";
 
-    private static string Device(Section device) => string.Join(':', new[] { device.Text("source"), device.Text("target"), device.Text("permissions") }.OfType<string>());
+    private static string Device(ComposeSection device) => string.Join(':', new[] { device.Text("source"), device.Text("target"), device.Text("permissions") }.OfType<string>());
 
     /// <summary>Returns the GPUs requested under <c>gpus</c> or as device reservations.</summary>
-    private static IEnumerable<YamlNode> Reserved(Service service) =>
-        service.Keys.Items("gpus").Concat(service.Keys.Sub("deploy").Sub("resources").Sub("reservations").Items("devices").Where(device => device is YamlMap map && service.Keys.Of(map).Texts("capabilities").Contains("gpu")));
+    private static IEnumerable<YamlNode> RequestedGpus(Service service) =>
+        service.Keys.Items("gpus").Concat(service.Keys.Child("deploy").Child("resources").Child("reservations").Items("devices").Where(device => device is YamlMap map && service.Keys.Wrap(map).Strings("capabilities").Contains("gpu")));
 
-    private IEnumerable<string> Processors()
+    private IEnumerable<string> Gpus()
     {
-        var wished = Reserved(service).Select(item => item is YamlMap map ? Processor(service.Keys.Of(map)) : service.Keys.Fill(item)).ToList();
-        var named = wished.Where(text => text.Contains('=', StringComparison.Ordinal)).SelectMany(text => text.Split('=')[1].Split(',')).Distinct().ToList();
-        if (wished.Count == 0)
+        var requested = RequestedGpus(service).Select(item => item is YamlMap map ? Gpu(service.Keys.Wrap(map)) : service.Keys.Fill(item)).ToList();
+        var named = requested.Where(text => text.Contains('=', StringComparison.Ordinal)).SelectMany(text => text.Split('=')[1].Split(',')).Distinct().ToList();
+        if (requested.Count == 0)
         {
             return [];
         }
 
-        if (wished.Contains("all"))
+        if (requested.Contains("all"))
         {
             return ["all"];
         }
@@ -171,12 +171,12 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
             return [$"device={string.Join(',', named)}"];
         }
 
-        return wished.Take(1);
+        return requested.Take(1);
     }
 
-    private static string Processor(Section device)
+    private static string Gpu(ComposeSection device)
     {
-        var (count, ids) = (device.Text("count"), device.Texts("device_ids"));
+        var (count, ids) = (device.Text("count"), device.Strings("device_ids"));
         if (ids.Count > 0)
         {
             return $"device={string.Join(',', ids)}";

@@ -10,14 +10,14 @@ namespace Pryvd.Specs.Compose;
 /// </summary>
 internal static partial class PlainScalar
 {
-    private const int MostDigits = 128;
+    private const int MaxDigits = 128;
 
     // From these exponents on, floats are written in scientific notation, such as 1e+06 and 1e-05.
     private const int LargeExponent = 6;
     private const int SmallExponent = -5;
 
     /// <summary>Normalizes a value: True becomes true, 1.10 becomes 1.1, and 0755 becomes 493.</summary>
-    public static string Of(string text)
+    public static string Normalize(string text)
     {
         var plain = text.Replace("_", "", StringComparison.Ordinal);
         if (text is "True" or "TRUE" or "False" or "FALSE")
@@ -25,17 +25,17 @@ internal static partial class PlainScalar
             return text.ToLowerInvariant();
         }
 
-        if (text.Length is 0 or > MostDigits || !(char.IsAsciiDigit(text[0]) || text[0] is '+' or '-' or '.'))
+        if (text.Length is 0 or > MaxDigits || !(char.IsAsciiDigit(text[0]) || text[0] is '+' or '-' or '.'))
         {
             return text;
         }
 
-        if (Whole().Match(plain) is { Success: true } whole && Number(whole) is { } number)
+        if (IntegerPattern().Match(plain) is { Success: true } integer && Number(integer) is { } number)
         {
             return number.ToString(CultureInfo.InvariantCulture);
         }
 
-        if (NoNumber().IsMatch(text))
+        if (InfinityOrNaN().IsMatch(text))
         {
             if (char.ToLowerInvariant(text[^1]) == 'n')
             {
@@ -45,19 +45,19 @@ internal static partial class PlainScalar
             return text[0] == '-' ? "-Inf" : "+Inf";
         }
 
-        if (Fraction().IsMatch(plain) && double.Parse(plain, CultureInfo.InvariantCulture) is var fraction && double.IsFinite(fraction))
+        if (FloatPattern().IsMatch(plain) && double.Parse(plain, CultureInfo.InvariantCulture) is var fraction && double.IsFinite(fraction))
         {
-            return Written(fraction);
+            return FormatFloat(fraction);
         }
 
         return text;
     }
 
     /// <summary>Returns null if the value does not fit in a 64-bit integer.</summary>
-    private static BigInteger? Number(Match whole)
+    private static BigInteger? Number(Match integer)
     {
-        var isNegative = whole.Groups["sign"].Value == "-";
-        var group = new[] { "hex", "bits", "octal", "digits" }.First(name => whole.Groups[name].Success);
+        var isNegative = integer.Groups["sign"].Value == "-";
+        var group = new[] { "hex", "bits", "octal", "digits" }.First(name => integer.Groups[name].Success);
         var radix = group switch
         {
             "hex" => 16,
@@ -65,9 +65,9 @@ internal static partial class PlainScalar
             "octal" => 8,
             _ => 10,
         };
-        var value = whole.Groups[group].Value.Aggregate(BigInteger.Zero, (sum, digit) => (sum * radix) + Convert.ToInt32($"{digit}", 16));
-        var most = whole.Groups["sign"].Length > 0 ? long.MaxValue : ulong.MaxValue;
-        if (value > most)
+        var value = integer.Groups[group].Value.Aggregate(BigInteger.Zero, (sum, digit) => (sum * radix) + Convert.ToInt32($"{digit}", 16));
+        var max = integer.Groups["sign"].Length > 0 ? long.MaxValue : ulong.MaxValue;
+        if (value > max)
         {
             return null;
         }
@@ -76,7 +76,7 @@ internal static partial class PlainScalar
     }
 
     /// <summary>Formats a number with the fewest digits that round-trip.</summary>
-    private static string Written(double number)
+    private static string FormatFloat(double number)
     {
         var shortest = number.ToString("E16", CultureInfo.InvariantCulture);
         for (var digits = 0; digits <= 16; digits++)
@@ -96,11 +96,11 @@ internal static partial class PlainScalar
     }
 
     [GeneratedRegex(@"^(?<sign>[-+]?)(?:0[xX](?<hex>[0-9a-fA-F]+)|0[bB](?<bits>[01]+)|0[oO]?(?<octal>[0-7]+)|(?<digits>0|[1-9][0-9]*))\z", RegexOptions.CultureInvariant)]
-    private static partial Regex Whole();
+    private static partial Regex IntegerPattern();
 
     [GeneratedRegex(@"^[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?\z", RegexOptions.CultureInvariant)]
-    private static partial Regex Fraction();
+    private static partial Regex FloatPattern();
 
     [GeneratedRegex(@"^([-+]?\.(inf|Inf|INF)|\.(nan|NaN|NAN))\z", RegexOptions.CultureInvariant)]
-    private static partial Regex NoNumber();
+    private static partial Regex InfinityOrNaN();
 }

@@ -7,26 +7,26 @@ namespace Pryvd.Specs.Compose;
 /// <param name="document">The compose file.</param>
 /// <param name="services">The services that become parts.</param>
 /// <param name="files">The files to embed in the component.</param>
-internal sealed class ProjectComponent(string name, Section document, IReadOnlyList<Service> services, ProjectFiles files, ComposeSurroundings around)
+internal sealed class ProjectComponent(string name, ComposeSection document, IReadOnlyList<Service> services, ProjectFiles files, ComposeEnvironment environment)
 {
-    private readonly ProjectFolders _folders = new(name, document.Sub("volumes"), services, around);
+    private readonly ProjectFolders _folders = new(name, document.Child("volumes"), services, environment);
 
     /// <summary>The component's folders. Available after <see cref="Write"/>.</summary>
     public IReadOnlyList<ImportedFolder> Folders => _folders.All;
 
     public string Write()
     {
-        var component = new ComponentText();
+        var component = new ComponentFileWriter();
         component.Add("component", name);
         component.Add("home", "move");
         new ProjectPorts(services).Write(component);
-        var (others, networks) = (new Neighbours(services), new ProjectNetworks(document.Sub("networks"), [.. services.Where(service => ServicePart.NetworkOf(service, services).Length == 0)]));
+        var (others, networks) = (new ServiceGraph(services), new ProjectNetworks(document.Child("networks"), [.. services.Where(service => ServicePart.NetworkOf(service, services).Length == 0)]));
         component.Group("parts", () => services.ToList().ForEach(service => component.Group(
-            PlainText.Of(service.Name),
-            () => new ServicePart(service, services, others, component, around).Write(name, new PartVolumes(service, _folders, files, around), networks.AddressOf(service)))));
+            YamlQuoting.Format(service.Name),
+            () => new ServicePart(service, services, others, component, environment).Write(name, new PartVolumes(service, _folders, files, environment), networks.AddressOf(service)))));
         document.Take("version");
-        networks.Note(document);
-        document.NoteRest();
+        networks.AddNotes(document);
+        document.NoteUnusedKeys();
         return component.ToString();
     }
 }

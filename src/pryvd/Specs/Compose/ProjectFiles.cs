@@ -10,63 +10,63 @@ namespace Pryvd.Specs.Compose;
 /// file. It becomes files of the parts.
 /// </summary>
 /// <param name="document">The compose file, with its 'configs' and 'secrets'.</param>
-/// <param name="around">Provides the files.</param>
-internal sealed partial class ProjectFiles(Section document, ComposeSurroundings around)
+/// <param name="environment">Provides the files.</param>
+internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvironment environment)
 {
     /// <summary>Maximum total size of the files, which leaves space for the rest of the component.</summary>
-    private const int MostBytes = SpecLimits.BytesWithParts / 2;
+    private const int MaxBytes = SpecLimits.BytesWithParts / 2;
 
-    private readonly Section _configs = document.Sub("configs");
-    private readonly Section _secrets = document.Sub("secrets");
-    private readonly Dictionary<string, string> _known = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, string> _texts = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _left = new(StringComparer.Ordinal);
+    private readonly ComposeSection _configs = document.Child("configs");
+    private readonly ComposeSection _secrets = document.Child("secrets");
+    private readonly Dictionary<string, string> _secretValues = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _externalFiles = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _skipped = new(StringComparer.Ordinal);
     private int _bytes;
 
     /// <summary>The secrets that the cluster must store, by variable name.</summary>
-    public IReadOnlyDictionary<string, string> Secrets => _known;
+    public IReadOnlyDictionary<string, string> Secrets => _secretValues;
 
     /// <summary>The text of the external files, by the path under which the component references them.</summary>
-    public IReadOnlyDictionary<string, string> Beside => _texts;
+    public IReadOnlyDictionary<string, string> ExternalFiles => _externalFiles;
 
     /// <summary>Whether a volume has no data that the import would miss. A single file is imported if it is text.</summary>
     public bool IsEmpty(ServiceVolume volume) => volume.IsFile
-        ? around.IsFile(volume.Source) != true || (around.Configuration(volume.Source) is not null && !_left.Contains(volume.Source))
-        : around.FilesIn(volume.Source).Count == 0;
+        ? environment.IsFile(volume.Source) != true || (environment.ReadConfigFile(volume.Source) is not null && !_skipped.Contains(volume.Source))
+        : environment.FilesIn(volume.Source).Count == 0;
 
     /// <summary>
     /// Returns the files of a host folder or host file, with their paths in the container. Returns null if they are not all text,
     /// or are too many or too large to import.
     /// </summary>
-    /// <param name="most">How many more files the part can have.</param>
-    public IReadOnlyList<File>? Of(ServiceVolume volume, int most)
+    /// <param name="maxFiles">How many more files the part can have.</param>
+    public IReadOnlyList<File>? ReadVolume(ServiceVolume volume, int maxFiles)
     {
-        var paths = volume.IsFile ? [volume.Source] : around.FilesIn(volume.Source);
-        var texts = paths.Select(path => (Path: path, Text: around.Configuration(path))).ToList();
-        if (paths.Count > most || texts.Exists(file => file.Text is null) || !Fit(texts.Select(file => file.Text!)))
+        var paths = volume.IsFile ? [volume.Source] : environment.FilesIn(volume.Source);
+        var contents = paths.Select(path => (Path: path, Text: environment.ReadConfigFile(path))).ToList();
+        if (paths.Count > maxFiles || contents.Exists(file => file.Text is null) || !TryReserve(contents.Select(file => file.Text!)))
         {
             return null;
         }
 
-        return [.. texts.Select(file => WithText(
-            new File(PlaceOf(file.Path), "", "", IsPath: false, volume.IsFile ? volume.Target : volume.Target + file.Path[volume.Source.TrimEnd('/').Length..], around.ModeOf(file.Path)), file.Path, file.Text!))];
+        return [.. contents.Select(file => WithText(
+            new File(RelativePathOf(file.Path), "", "", IsPath: false, volume.IsFile ? volume.Target : volume.Target + file.Path[volume.Source.TrimEnd('/').Length..], environment.ModeOf(file.Path)), file.Path, file.Text!))];
     }
 
     /// <summary>
     /// Creates the entry for a file that the program writes. The imported content is only the file's initial value.
     /// </summary>
-    /// <param name="isFilled">Whether the data already exists or will be copied, so that no content is needed.</param>
-    public File Begun(ServiceVolume volume, string name, bool isFilled)
+    /// <param name="isPopulated">Whether the data already exists or will be copied, so that no content is needed.</param>
+    public File CreateSeedFile(ServiceVolume volume, string name, bool isPopulated)
     {
-        var file = new File(name, "text", "", IsPath: false, "", around.ModeOf(volume.Source)) { IsWritten = true };
-        if (isFilled || around.Configuration(volume.Source) is not { } text)
+        var file = new File(name, "text", "", IsPath: false, "", environment.ModeOf(volume.Source)) { IsWritten = true };
+        if (isPopulated || environment.ReadConfigFile(volume.Source) is not { } text)
         {
             return file;
         }
 
-        if (!Fit([text]))
+        if (!TryReserve([text]))
         {
-            _left.Add(volume.Source);
+            _skipped.Add(volume.Source);
             return file;
         }
 
@@ -77,11 +77,11 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
     /// Reserves space for more files, or returns false if they do not fit. Files with a private key do not count, because they
     /// are stored as secrets.
     /// </summary>
-    private bool Fit(IEnumerable<string> texts)
+    private bool TryReserve(IEnumerable<string> contents)
     {
-        var bytes = _bytes + texts.Where(text => !PrivateKey().IsMatch(text)).Sum(text => JsonEncodedText.Encode(text).EncodedUtf8Bytes.Length);
-        _bytes = bytes <= MostBytes ? bytes : _bytes;
-        return bytes <= MostBytes;
+        var bytes = _bytes + contents.Where(text => !PrivateKey().IsMatch(text)).Sum(text => JsonEncodedText.Encode(text).EncodedUtf8Bytes.Length);
+        _bytes = bytes <= MaxBytes ? bytes : _bytes;
+        return bytes <= MaxBytes;
     }
 
     /// <summary>Sets a file's content, with private keys and other secrets replaced by variables.</summary>
@@ -90,27 +90,27 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
     {
         if (PrivateKey().IsMatch(text))
         {
-            return file with { Key = "template", Content = Opened((path.Length > 0 ? PlaceOf(path) : file.Place).Replace('/', '.'), text), IsPath = false };
+            return file with { Key = "template", Content = SecretReference((path.Length > 0 ? RelativePathOf(path) : file.RelativePath).Replace('/', '.'), text), IsPath = false };
         }
 
-        var open = document.Within(text);
-        if (!Compose.Texts.HasVariable(open))
+        var open = document.ReplaceSecrets(text);
+        if (!Compose.ComposeInterpolator.HasVariable(open))
         {
-            return file with { Key = "text", Content = path.Length > 0 ? Named(path, text) : text, IsPath = path.Length > 0 };
+            return file with { Key = "text", Content = path.Length > 0 ? AddExternalFile(path, text) : text, IsPath = path.Length > 0 };
         }
 
-        document.SecretsIn(open).ToList().ForEach(secret => _known[secret.Key] = secret.Value);
-        return file with { Key = "template", Content = Compose.Texts.ForTemplate(open), IsPath = false };
+        document.SecretsIn(open).ToList().ForEach(secret => _secretValues[secret.Key] = secret.Value);
+        return file with { Key = "template", Content = Compose.ComposeInterpolator.ForTemplate(open), IsPath = false };
     }
 
     /// <summary>Returns the template expression that references a secret.</summary>
     /// <param name="value">Null if the value is not available to the import.</param>
-    private string Opened(string name, string? value)
+    private string SecretReference(string name, string? value)
     {
-        var key = value is null ? document.Awaited(name) : document.KeyOf(name, value);
+        var key = value is null ? document.KeyForMissingValue(name) : document.KeyOf(name, value);
         if (value is not null)
         {
-            _known[key] = value;
+            _secretValues[key] = value;
         }
 
         return $"{{{{ var[\"{key}\"] }}}}";
@@ -120,30 +120,30 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
     /// Returns the configs and secrets that a service uses. Several compose files may list them; for the same mount path, the
     /// last one wins.
     /// </summary>
-    public IEnumerable<File> Named(Service service) =>
-        service.Keys.Items("configs").Select(item => Named(service, item, _configs, "/")).Concat(service.Keys.Items("secrets").Select(item => Named(service, item, _secrets, "/run/secrets/"))).OfType<File>()
+    public IEnumerable<File> ConfigsAndSecretsOf(Service service) =>
+        service.Keys.Items("configs").Select(item => ImportConfigOrSecret(service, item, _configs, "/")).Concat(service.Keys.Items("secrets").Select(item => ImportConfigOrSecret(service, item, _secrets, "/run/secrets/"))).OfType<File>()
             .GroupBy(file => file.Mount, StringComparer.Ordinal).Select(same => same.Last());
 
-    private File? Named(Service service, YamlNode item, Section all, string folder)
+    private File? ImportConfigOrSecret(Service service, YamlNode item, ComposeSection all, string folder)
     {
-        var own = service.Keys.Of(item as YamlMap ?? new YamlMap(item.At, []));
+        var own = service.Keys.Wrap(item as YamlMap ?? new YamlMap(item.At, []));
         var name = own.Text("source") ?? service.Keys.Fill(item);
         var target = own.Text("target") ?? name;
         var mount = target.StartsWith('/') ? target : folder + target;
-        var mode = own.Take("mode") is YamlText given ? Amounts.Mode(given, own.Fill(given)) : "0444";
-        var described = all.Sub(name);
-        var place = PlaceOf(mount);
+        var mode = own.Take("mode") is YamlText modeNode ? ComposeUnits.Mode(modeNode, own.Fill(modeNode)) : "0444";
+        var definition = all.Child(name);
+        var relativePath = RelativePathOf(mount);
         if (all == _configs)
         {
-            var file = new File(place, "text", "", IsPath: false, mount, mode);
+            var file = new File(relativePath, "text", "", IsPath: false, mount, mode);
             string? written = null;
-            if (described.Take("content") is { } content)
+            if (definition.Take("content") is { } content)
             {
-                written = Written(described, content);
+                written = InlineContent(definition, content);
             }
-            else if (described.Text("environment") is { } source)
+            else if (definition.Text("environment") is { } source)
             {
-                written = document.Shown(source);
+                written = document.PublicValueOf(source);
             }
 
             if (written is { Length: > 0 })
@@ -151,63 +151,63 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
                 return WithText(file, "", written);
             }
 
-            var path = described.Path("file") ?? "";
-            if (around.Configuration(path) is { } text && Fit([text]))
+            var path = definition.Path("file") ?? "";
+            if (environment.ReadConfigFile(path) is { } text && TryReserve([text]))
             {
                 return WithText(file, path, text);
             }
 
-            service.Keys.Note(item.At, name, "was not imported because its file is missing, not text, or too large; build an image that has it (FROM the image, COPY the file)");
+            service.Keys.AddNote(item.At, name, "was not imported because its file is missing, not text, or too large; build an image that has it (FROM the image, COPY the file)");
             return null;
         }
 
         // The cluster stores secrets, and each node that needs one decrypts it.
-        var variable = described.Text("environment") ?? name;
-        var value = described.Text("content") ?? (described.Path("file") is { } secret ? around.Configuration(secret) : document.Variable(variable));
-        var opened = Opened(variable, value);
+        var variable = definition.Text("environment") ?? name;
+        var value = definition.Text("content") ?? (definition.Path("file") is { } secret ? environment.ReadConfigFile(secret) : document.Variable(variable));
+        var reference = SecretReference(variable, value);
         if (value is null)
         {
-            service.Keys.Note(item.At, name, $"is missing, not text, or too large; store it in the cluster with 'pryvd var set {document.Scope}--secret --string {document.Awaited(variable)}=@FILE'");
+            service.Keys.AddNote(item.At, name, $"is missing, not text, or too large; store it in the cluster with 'pryvd var set {document.Scope}--secret --string {document.KeyForMissingValue(variable)}=@FILE'");
         }
 
-        return new File(place, "template", opened, IsPath: false, mount, mode);
+        return new File(relativePath, "template", reference, IsPath: false, mount, mode);
     }
 
     /// <summary>
     /// Returns inline content. Content with a private key is treated as one secret, even if it contains other secrets.
     /// </summary>
-    private static string Written(Section described, YamlNode content) => described.Fill(content) is var whole && PrivateKey().IsMatch(whole) ? whole : described.Kept(content);
+    private static string InlineContent(ComposeSection definition, YamlNode content) => definition.Fill(content) is var expanded && PrivateKey().IsMatch(expanded) ? expanded : definition.FillWithoutSecrets(content);
 
-    private string Named(string path, string text)
+    private string AddExternalFile(string path, string text)
     {
-        var name = around.FromComponent(around.Beside(path));
-        _texts[name] = text;
+        var name = environment.FromComponent(environment.NormalizePath(path));
+        _externalFiles[name] = text;
         return name;
     }
 
     /// <summary>Returns a short, recognizable path within the part's files folder.</summary>
-    private string PlaceOf(string path) => string.Join('/', around.Beside(path).Split('/', StringSplitOptions.RemoveEmptyEntries).Where(part => part is not ("." or "..")).Select(part => Foreign().Replace(part, "-")));
+    private string RelativePathOf(string path) => string.Join('/', environment.NormalizePath(path).Split('/', StringSplitOptions.RemoveEmptyEntries).Where(part => part is not ("." or "..")).Select(part => InvalidCharacters().Replace(part, "-")));
 
     [GeneratedRegex("[^A-Za-z0-9._-]+", RegexOptions.CultureInvariant)]
-    private static partial Regex Foreign();
+    private static partial Regex InvalidCharacters();
 
     // Matches keys in PEM files and in Traefik's acme.json.
     [GeneratedRegex(@"-----BEGIN [A-Z ]*PRIVATE KEY-----|""(PrivateKey|key)"": ?""[A-Za-z0-9+/=]{64}", RegexOptions.CultureInvariant)]
     private static partial Regex PrivateKey();
 
     /// <summary>A file of a part.</summary>
-    /// <param name="Place">The path within the part's files folder.</param>
+    /// <param name="RelativePath">The path within the part's files folder.</param>
     /// <param name="Key">The key under which the content is written: text or template.</param>
     /// <param name="Content">The content, or the path of a file that has it.</param>
     /// <param name="Mount">The path in the container.</param>
-    public sealed record File(string Place, string Key, string Content, bool IsPath, string Mount, string Mode)
+    public sealed record File(string RelativePath, string Key, string Content, bool IsPath, string Mount, string Mode)
     {
         /// <summary>Whether the program writes to the file.</summary>
         public bool IsWritten { get; init; }
 
-        public void Write(ComponentText component) => component.Item(() =>
+        public void Write(ComponentFileWriter component) => component.Item(() =>
         {
-            component.Add("path", Place);
+            component.Add("path", RelativePath);
             if (IsPath)
             {
                 component.Add(Key, [("file", Content)]);
@@ -218,8 +218,8 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
             }
 
             component.Add("mount", Mount.Length > 0 ? Mount : null);
-            component.Amount("mode", Mode);
-            component.Amount("written", IsWritten ? "true" : null);
+            component.AddUnquoted("mode", Mode);
+            component.AddUnquoted("written", IsWritten ? "true" : null);
         });
     }
 }

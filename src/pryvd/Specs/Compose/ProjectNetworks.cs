@@ -9,7 +9,7 @@ namespace Pryvd.Specs.Compose;
 /// </summary>
 /// <param name="networks">The compose file's top-level 'networks' section.</param>
 /// <param name="members">The services that have no special network mode.</param>
-internal sealed class ProjectNetworks(Section networks, IReadOnlyList<Service> members)
+internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Service> members)
 {
     private static readonly string[] AddressKeys = ["ipv4_address", "ipv6_address", "mac_address", "link_local_ips"];
 
@@ -27,77 +27,77 @@ internal sealed class ProjectNetworks(Section networks, IReadOnlyList<Service> m
         foreach (var (_, network, address) in Fixed.Where(item => item.Service == service))
         {
             var text = Main is { } main && main.Name == network ? $"{address}/{main.Range.Split('/')[1]}" : "";
-            if (PartRange.Of(text)?.Network == Main?.Range && text.Length > 0)
+            if (PartAddress.Parse(text)?.Network == Main?.Range && text.Length > 0)
             {
                 own = text;
             }
             else
             {
-                service.Keys.Note("networks", $"{Model.Clip.To(address, 64)} is left out: all parts share one network, {(Main is { } range ? $"with the addresses of '{range.Name}'" : "and the file does not give its range ('subnet')")}; use the service name '{service.Name}' where other services use this address");
+                service.Keys.AddNote("networks", $"{Model.Clip.To(address, 64)} is left out: all parts share one network, {(Main is { } range ? $"with the addresses of '{range.Name}'" : "and the file does not give its range ('subnet')")}; use the service name '{service.Name}' where other services use this address");
             }
         }
 
         foreach (var (network, settings) in SettingsOf(service))
         {
-            AddressKeys.Skip(1).Where(key => settings.Look(key) is not null).ToList()
-                .ForEach(key => service.Keys.Note("networks", $"{key} of '{service.Name}' in '{network}' is left out; the engine assigns one"));
+            AddressKeys.Skip(1).Where(key => settings.Peek(key) is not null).ToList()
+                .ForEach(key => service.Keys.AddNote("networks", $"{key} of '{service.Name}' in '{network}' is left out; the engine assigns one"));
         }
 
         return own;
     }
 
     /// <summary>Adds notes on how the shared network differs from the compose networks.</summary>
-    public void Note(Section document)
+    public void AddNotes(ComposeSection document)
     {
         var known = members.Select(service => (service.Name, Networks: NamesOf(service))).ToList();
         var apart = known.SelectMany((one, i) => known.Skip(i + 1).Where(other => !one.Networks.Intersect(other.Networks).Any()).Select(other => $"{one.Name} and {other.Name}")).FirstOrDefault();
         if (apart is not null)
         {
-            document.Note("networks", $"all parts share one network, so services without a common network in compose, such as {apart}, can reach each other in pryvd");
+            document.AddNote("networks", $"all parts share one network, so services without a common network in compose, such as {apart}, can reach each other in pryvd");
         }
 
-        var closed = known.Where(member => member.Networks.All(network => networks.Sub(network).IsTrue("internal"))).Select(member => member.Name).ToList();
-        if (closed.Count > 0)
+        var internalOnly = known.Where(member => member.Networks.All(network => networks.Child(network).IsTrue("internal"))).Select(member => member.Name).ToList();
+        if (internalOnly.Count > 0)
         {
-            document.Note("networks", $"{string.Join(", ", closed)} cannot be reached from outside in pryvd either, but can make outgoing connections, which 'internal: true' forbids in compose");
+            document.AddNote("networks", $"{string.Join(", ", internalOnly)} cannot be reached from outside in pryvd either, but can make outgoing connections, which 'internal: true' forbids in compose");
         }
 
         foreach (var name in known.SelectMany(member => member.Networks).Distinct(StringComparer.Ordinal))
         {
-            var described = networks.Sub(name);
+            var definition = networks.Child(name);
             var reason = "";
-            if (described.IsTrue("external") || described.Look("external") is YamlMap)
+            if (definition.IsTrue("external") || definition.Peek("external") is YamlMap)
             {
                 reason = "is shared with other projects: in pryvd their containers and these parts cannot find each other by name; publish the ports that they use";
             }
-            else if (described.Text("driver") is "macvlan" or "ipvlan")
+            else if (definition.Text("driver") is "macvlan" or "ipvlan")
             {
                 reason = "gives containers addresses in the machine's network; in pryvd their published ports are open at the addresses of the node";
             }
-            else if (described.IsTrue("enable_ipv6"))
+            else if (definition.IsTrue("enable_ipv6"))
             {
                 reason = "has IPv6, but the network of the parts does not; they are reached at the addresses of the node";
             }
-            else if (described.Sub("driver_opts").Text("com.docker.network.driver.mtu") is { } mtu)
+            else if (definition.Child("driver_opts").Text("com.docker.network.driver.mtu") is { } mtu)
             {
                 reason = $"has an MTU of {Model.Clip.To(mtu, 16)}, but the network of the parts uses the engine's MTU; set it there ('mtu' in /etc/docker/daemon.json)";
             }
 
             if (reason.Length > 0)
             {
-                networks.Note(name, $"the network '{name}' {reason}");
+                networks.AddNote(name, $"the network '{name}' {reason}");
             }
         }
     }
 
     /// <summary>Returns the network's subnet that contains an address, or null if the file does not give one.</summary>
-    private string? RangeOf(string network, string address) => networks.Sub(network).Sub("ipam").Items("config").OfType<YamlMap>().Select(config => PartRange.RangeOf(networks.Of(config).Text("subnet") ?? ""))
-        .FirstOrDefault(range => range is not null && PartRange.Of($"{address}/{range.Split('/')[1]}")?.Network == range);
+    private string? RangeOf(string network, string address) => networks.Child(network).Child("ipam").Items("config").OfType<YamlMap>().Select(config => PartAddress.NormalizeRange(networks.Wrap(config).Text("subnet") ?? ""))
+        .FirstOrDefault(range => range is not null && PartAddress.Parse($"{address}/{range.Split('/')[1]}")?.Network == range);
 
-    private static IEnumerable<(string Name, Section Settings)> SettingsOf(Service service) =>
-        ((service.Keys.Look("networks") as YamlMap)?.Entries ?? []).Where(entry => entry.Value is YamlMap).Select(entry => (entry.Key.Value, service.Keys.Of((YamlMap)entry.Value)));
+    private static IEnumerable<(string Name, ComposeSection Settings)> SettingsOf(Service service) =>
+        ((service.Keys.Peek("networks") as YamlMap)?.Entries ?? []).Where(entry => entry.Value is YamlMap).Select(entry => (entry.Key.Value, service.Keys.Wrap((YamlMap)entry.Value)));
 
-    private static IReadOnlyList<string> NamesOf(Service service) => service.Keys.Look("networks") switch
+    private static IReadOnlyList<string> NamesOf(Service service) => service.Keys.Peek("networks") switch
     {
         YamlMap { Entries.Count: > 0 } map => [.. map.Entries.Select(entry => entry.Key.Value)],
         YamlList { Items.Count: > 0 } list => [.. list.Items.Select(service.Keys.Fill)],

@@ -8,11 +8,11 @@ namespace Pryvd.Specs.Compose;
 /// </summary>
 internal sealed class ProjectPorts
 {
-    private const int LongestName = 32;
+    private const int MaxNameLength = 32;
     private const string Loopback = "127.0.0.1";
 
     private readonly IReadOnlyList<Service> _services;
-    private readonly List<Open> _open = [];
+    private readonly List<NodePortMapping> _published = [];
     private readonly List<(string Host, string Port)> _routes = [];
 
     public ProjectPorts(IReadOnlyList<Service> services)
@@ -20,23 +20,23 @@ internal sealed class ProjectPorts
         _services = services;
         foreach (var service in services)
         {
-            var isOnNode = ServicePart.NetworkOf(service, services) == "node";
-            var published = service.Ports.Where(port => port.Published is not null && !isOnNode).GroupBy(port => (port.Number, port.Published, port.IsAnywhere)).Select(same => Narrow(service, [.. same])).ToList();
+            var usesHostNetwork = ServicePart.NetworkOf(service, services) == "node";
+            var published = service.Ports.Where(port => port.Published is not null && !usesHostNetwork).GroupBy(port => (port.Number, port.Published, port.IsEphemeral)).Select(same => Narrow(service, [.. same])).ToList();
             published.ForEach(same => Add(service, same, published.Count > 1));
-            Route(service, isOnNode);
+            Route(service, usesHostNetwork);
         }
     }
 
-    public void Write(ComponentText component)
+    public void Write(ComponentFileWriter component)
     {
         if (_routes.Count > 0)
         {
             component.Group("routes", () => _routes.ForEach(route => component.Add(route.Host, route.Port)));
         }
 
-        if (_open.Count > 0)
+        if (_published.Count > 0)
         {
-            component.Group("ports", () => _open.ForEach(port => component.Add(port.Name, port.Words())));
+            component.Group("ports", () => _published.ForEach(port => component.Add(port.Name, port.Entries())));
         }
     }
 
@@ -49,7 +49,7 @@ internal sealed class ProjectPorts
         var byProtocol = same.GroupBy(port => port.Protocol).Select(ports => (Ports: ports.ToList(), Addresses: AddressOf([.. ports]))).ToList();
         foreach (var (ports, _) in byProtocol.Where(other => other.Addresses != byProtocol[0].Addresses))
         {
-            service.Keys.Note(ports[0].At, "ports", string.Create(CultureInfo.InvariantCulture, $"{ports[0].Published}/{ports[0].Protocol} is left out: it is bound to different addresses than {byProtocol[0].Ports[0].Protocol}, and in pryvd a port has only one set of addresses"));
+            service.Keys.AddNote(ports[0].At, "ports", string.Create(CultureInfo.InvariantCulture, $"{ports[0].Published}/{ports[0].Protocol} is left out: it is bound to different addresses than {byProtocol[0].Ports[0].Protocol}, and in pryvd a port has only one set of addresses"));
         }
 
         return [.. byProtocol.Where(other => other.Addresses == byProtocol[0].Addresses).SelectMany(other => other.Ports)];
@@ -62,16 +62,16 @@ internal sealed class ProjectPorts
     private void Add(Service service, IReadOnlyList<ServicePort> same, bool isOneOfSeveral)
     {
         var port = same[0];
-        if (!port.IsAnywhere && _open.Find(open => open.Port.Published == port.Published && !open.Port.IsAnywhere) is { } taken)
+        if (!port.IsEphemeral && _published.Find(open => open.Port.Published == port.Published && !open.Port.IsEphemeral) is { } taken)
         {
-            service.Keys.Note(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"host port {port.Published} is published for both port {port.Number} of '{service.Name}' and port {taken.Port.Number} of '{taken.Service.Name}'; a host port can have only one target, even with different addresses or protocols, so this mapping was skipped"));
+            service.Keys.AddNote(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"host port {port.Published} is published for both port {port.Number} of '{service.Name}' and port {taken.Port.Number} of '{taken.Service.Name}'; a host port can have only one target, even with different addresses or protocols, so this mapping was skipped"));
             return;
         }
 
-        _open.Add(new Open(NameFor(service, port, isOneOfSeveral), service, port, ProtocolOf(same), same.All(item => item.Address is Loopback or "localhost" or "::1")) { Address = AddressOf(same) });
+        _published.Add(new NodePortMapping(NameFor(service, port, isOneOfSeveral), service, port, ProtocolOf(same), same.All(item => item.Address is Loopback or "localhost" or "::1")) { Address = AddressOf(same) });
     }
 
-    private void Route(Service service, bool isOnNode)
+    private void Route(Service service, bool usesHostNetwork)
     {
         var number = service.Routes.Port ?? service.Ports.FirstOrDefault(port => port.IsTcp)?.Number;
         if (service.Routes.Hosts.Count == 0 || number is null)
@@ -79,12 +79,12 @@ internal sealed class ProjectPorts
             return;
         }
 
-        var target = _open.Find(open => open.Service == service && open.Port.Number == number);
+        var target = _published.Find(open => open.Service == service && open.Port.Number == number);
         if (target is null)
         {
-            var port = ServicePort.Used(number.Value, service.Key.At);
-            target = new Open(NameFor(service, port, _open.Exists(open => open.Service == service)), service, port, "tcp", IsLocal: false, isOnNode);
-            _open.Add(target);
+            var port = ServicePort.Inferred(number.Value, service.Key.At);
+            target = new NodePortMapping(NameFor(service, port, _published.Exists(open => open.Service == service)), service, port, "tcp", IsLocal: false, usesHostNetwork);
+            _published.Add(target);
         }
 
         _routes.AddRange(service.Routes.Hosts.Where(host => !_routes.Exists(route => route.Host == host)).Select(host => (host, target.Name)));
@@ -98,29 +98,29 @@ internal sealed class ProjectPorts
         var number = port.Number.ToString(CultureInfo.InvariantCulture);
         var word = service.Name.Replace('.', '-');
         var usual = isOneOfSeveral ? $"{word}-{number}" : word;
-        if (!char.IsAsciiLetter(word[0]) || word.Length > LongestName - number.Length - 1)
+        if (!char.IsAsciiLetter(word[0]) || word.Length > MaxNameLength - number.Length - 1)
         {
             usual = $"port-{number}";
         }
 
         var name = port.IsNamed ? port.Name : usual;
-        return Enumerable.Range(1, _services.Count + _open.Count + 1).Select(i => i == 1 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{i}"))
-            .First(candidate => !_open.Exists(open => Variable(open.Name) == Variable(candidate)));
+        return Enumerable.Range(1, _services.Count + _published.Count + 1).Select(i => i == 1 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{i}"))
+            .First(candidate => !_published.Exists(open => Variable(open.Name) == Variable(candidate)));
     }
 
     /// <summary>Converts a port name to its variable name, which must be unique too.</summary>
     private static string Variable(string name) => name.ToUpperInvariant().Replace('-', '_');
 
-    private sealed record Open(string Name, Service Service, ServicePort Port, string Protocol, bool IsLocal, bool IsOnNode = false)
+    private sealed record NodePortMapping(string Name, Service Service, ServicePort Port, string Protocol, bool IsLocal, bool UsesHostNetwork = false)
     {
         /// <summary>Comma-separated bind addresses; empty for all.</summary>
         public string Address { get; init; } = "";
 
-        public IEnumerable<(string Key, string Value)> Words()
+        public IEnumerable<(string Key, string Value)> Entries()
         {
             yield return ("part", Service.Name);
-            yield return (IsOnNode ? "node" : "port", Port.Number.ToString(CultureInfo.InvariantCulture));
-            if (Port is { Published: { } outside, IsAnywhere: false })
+            yield return (UsesHostNetwork ? "node" : "port", Port.Number.ToString(CultureInfo.InvariantCulture));
+            if (Port is { Published: { } outside, IsEphemeral: false })
             {
                 yield return ("node", outside.ToString(CultureInfo.InvariantCulture));
             }

@@ -3,13 +3,13 @@ using Pryvd.Model.Fields;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>A service of a compose file, with the information that other services need about it.</summary>
-internal sealed class Service(YamlText key, Section section)
+internal sealed class Service(YamlText key, ComposeSection section)
 {
     public string Name => key.Value;
 
     public YamlText Key => key;
 
-    public Section Keys => section;
+    public ComposeSection Keys => section;
 
     /// <summary>The variables as the container sees them, not in component file syntax.</summary>
     public required IReadOnlyList<ServiceVariable> Environment { get; init; }
@@ -21,7 +21,7 @@ internal sealed class Service(YamlText key, Section section)
     public required IReadOnlyList<string> Command { get; init; }
 
     /// <summary>The entry point followed by the command.</summary>
-    public IEnumerable<string> Words => [.. Entrypoint ?? [], .. Command];
+    public IEnumerable<string> Arguments => [.. Entrypoint ?? [], .. Command];
 
     public required IReadOnlyList<ServicePort> Ports { get; init; }
 

@@ -5,51 +5,51 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>Writes the component of one service.</summary>
-internal sealed class ServiceComponent(Service service, Neighbours others, ProjectFacts project, ComposeSurroundings around)
+internal sealed class ServiceComponent(Service service, ServiceGraph others, ProjectInfo project, ComposeEnvironment environment)
 {
     private const string Loopback = "127.0.0.1";
-    private const string ToClose = $"let the program listen on {Loopback}, or close the port in the node's firewall";
-    private const int PortOfSsh = 22;
+    private const string HowToClosePort = $"let the program listen on {Loopback}, or close the port in the node's firewall";
+    private const int SshPort = 22;
 
-    private readonly ComponentText _component = new();
-    private readonly Section _deploy = service.Keys.Sub("deploy");
-    private readonly ServiceRestart _restart = ServiceRestart.Of(service, others);
+    private readonly ComponentFileWriter _component = new();
+    private readonly ComposeSection _deploy = service.Keys.Child("deploy");
+    private readonly ServiceRestart _restart = ServiceRestart.Create(service, others);
 
     public string Write()
     {
-        var program = new ServiceProgram(service, _component, around);
+        var program = new CommonSettingsWriter(service, _component, environment);
         if (service.DependsOn.Count > 0)
         {
-            service.Keys.Note("depends_on", "components start at the same time, and one that fails without its dependency is restarted; to start them in order, apply the files one at a time");
+            service.Keys.AddNote("depends_on", "components start at the same time, and one that fails without its dependency is restarted; to start them in order, apply the files one at a time");
         }
 
         _component.Add("component", service.Name);
         Count();
-        program.Image($"./{service.Name}.tar", ToBuild);
+        program.Image($"./{service.Name}.tar", NoteBuildCommand);
         Command();
         Environment();
         Run();
         Ports();
-        program.Restart(_restart, _deploy, ServiceHealth.Write(service, word => Word("healthcheck", word), _component), "as in compose; remove this to restart an instance that fails its checks");
+        program.Restart(_restart, _deploy, ServiceHealth.Write(service, argument => ConvertArgument("healthcheck", argument), _component), "as in compose; remove this to restart an instance that fails its checks");
         ServiceResources.Write(service, _deploy, _component);
         ServiceResources.Constraints(_deploy, _component);
-        new PartSettings(service, ServiceData.Write(service, others, _component, around), isLabelled: false, isOnNode: true, around).Write(_component);
+        new PartSettings(service, ServiceData.Write(service, others, _component, environment), isLabelled: false, usesHostNetwork: true, environment).Write(_component);
         program.Stop();
         program.User();
         program.Logs();
-        _deploy.NoteRest("deploy.");
-        service.Keys.NoteRest();
+        _deploy.NoteUnusedKeys("deploy.");
+        service.Keys.NoteUnusedKeys();
         return _component.ToString();
     }
 
     private void Count()
     {
-        var profiles = service.Keys.Texts("profiles");
+        var profiles = service.Keys.Strings("profiles");
         var count = _deploy.Text("mode") is "global" or "global-job" ? SpecFields.EachNode : _deploy.Text("replicas") ?? service.Keys.Text("scale");
         if (project.IsolationOf(service.Keys) is { Length: > 0 } isolation)
         {
             _component.Add("count", 0, $"it {isolation} in compose, but would use its node's network in pryvd; 'count: {count ?? "1"}' starts it anyway");
-            service.Keys.Note(service.Key.At, service.Name, $"it {isolation} in compose. In pryvd containers have full access to their node's network, so it is not started: 'count' is 0. Keep it in compose, or start it once a firewall isolates it");
+            service.Keys.AddNote(service.Key.At, service.Name, $"it {isolation} in compose. In pryvd containers have full access to their node's network, so it is not started: 'count' is 0. Keep it in compose, or start it once a firewall isolates it");
         }
         else if (profiles.Count > 0)
         {
@@ -62,38 +62,38 @@ internal sealed class ServiceComponent(Service service, Neighbours others, Proje
     }
 
     /// <summary>Adds a note on how to build an image that has no name.</summary>
-    private void ToBuild()
+    private void NoteBuildCommand()
     {
-        var described = service.Keys.Sub("build");
-        var options = string.Concat(new[] { ("dockerfile", "-f"), ("target", "--target") }.Select(option => described.Text(option.Item1) is { } value ? $"{option.Item2} {value} " : ""));
-        service.Keys.Note(
-            "build", $"build the image and put it beside the component file: 'docker build -t {service.Name} {options}{described.Text("context") ?? service.Keys.Text("build") ?? "."} && docker save -o {service.Name}.tar {service.Name}'");
+        var build = service.Keys.Child("build");
+        var options = string.Concat(new[] { ("dockerfile", "-f"), ("target", "--target") }.Select(option => build.Text(option.Item1) is { } value ? $"{option.Item2} {value} " : ""));
+        service.Keys.AddNote(
+            "build", $"build the image and put it beside the component file: 'docker build -t {service.Name} {options}{build.Text("context") ?? service.Keys.Text("build") ?? "."} && docker save -o {service.Name}.tar {service.Name}'");
     }
 
     private void Command()
     {
         if (service.Entrypoint is { } entrypoint)
         {
-            _component.Add("entrypoint", [.. entrypoint.Select(word => Word("entrypoint", word))]);
+            _component.Add("entrypoint", [.. entrypoint.Select(argument => ConvertArgument("entrypoint", argument))]);
         }
 
         if (service.Command.Count > 0)
         {
-            _component.Add("command", [.. service.Command.Select(word => Word("command", word))]);
+            _component.Add("command", [.. service.Command.Select(argument => ConvertArgument("command", argument))]);
         }
     }
 
-    private string Word(string key, string word) =>
-        Texts.ForComponent(others.Addressed(service, word, name => NoteAddress(name, null, service.Keys.PlaceOf(key).Line)));
+    private string ConvertArgument(string key, string argument) =>
+        ComposeInterpolator.ForComponent(others.ReplaceHosts(service, argument, name => NoteAddress(name, null, service.Keys.PositionOf(key).Line)));
 
     private void Environment()
     {
-        var unnamed = others.UnnamedIn(service);
+        var unnamed = others.ImplicitlyUsedBy(service);
         if (unnamed.Count > 0)
         {
             var names = string.Join(", ", unnamed);
             _component.Comment($"needs the address of {names}, and no setting here gives it");
-            service.Keys.Note(service.DependsOn.Count > 0 ? "depends_on" : "command", $"no setting gives the address of {names}, and service names do not resolve in pryvd; set the addresses in the program's own configuration, or add the names to /etc/hosts on the nodes");
+            service.Keys.AddNote(service.DependsOn.Count > 0 ? "depends_on" : "command", $"no setting gives the address of {names}, and service names do not resolve in pryvd; set the addresses in the program's own configuration, or add the names to /etc/hosts on the nodes");
         }
 
         if (service.Environment.Count == 0)
@@ -108,28 +108,28 @@ internal sealed class ServiceComponent(Service service, Neighbours others, Proje
                 if (!SpecRules.IsVariableName(variable.Name))
                 {
                     _component.Comment($"{variable.Name}: {variable.Value}");
-                    service.Keys.Note(variable, "variable names in pryvd may contain only letters, digits and _; set it in the program's own configuration, or with ENV in your own image");
+                    service.Keys.AddNote(variable, "variable names in pryvd may contain only letters, digits and _; set it in the program's own configuration, or with ENV in your own image");
                     continue;
                 }
 
-                _component.Add(variable.Name, Texts.ForComponent(others.Addressed(service, variable.Name, variable.Value, name => NoteAddress(name, variable.File, variable.Line))));
+                _component.Add(variable.Name, ComposeInterpolator.ForComponent(others.ReplaceHosts(service, variable.Name, variable.Value, name => NoteAddress(name, variable.File, variable.Line))));
             }
         });
     }
 
-    private void NoteAddress(string other, string? file, int line) => service.Keys.Note(
-        new ServiceVariable(Neighbours.AddressOf(other), "", file, line),
-        $"'{other}' does not resolve in pryvd; set its address with 'pryvd var set {Neighbours.AddressOf(other)}=ADDRESS': {Loopback} if everything runs on one node, otherwise the address of its node");
+    private void NoteAddress(string other, string? file, int line) => service.Keys.AddNote(
+        new ServiceVariable(ServiceGraph.AddressOf(other), "", file, line),
+        $"'{other}' does not resolve in pryvd; set its address with 'pryvd var set {ServiceGraph.AddressOf(other)}=ADDRESS': {Loopback} if everything runs on one node, otherwise the address of its node");
 
     private void Run()
     {
         if (_restart.IsOnce)
         {
-            _component.Add("run", "once", _restart.IsSaid ? "" : "as compose does without 'restart'");
+            _component.Add("run", "once", _restart.IsExplicit ? "" : "as compose does without 'restart'");
         }
-        else if (!_restart.IsSaid)
+        else if (!_restart.IsExplicit)
         {
-            service.Keys.Note(service.Key.At, "restart", "compose would not restart it when it exits, but pryvd does, because it looks like a server; use 'run: once' to leave it stopped");
+            service.Keys.AddNote(service.Key.At, "restart", "compose would not restart it when it exits, but pryvd does, because it looks like a server; use 'run: once' to leave it stopped");
         }
     }
 
@@ -142,40 +142,40 @@ internal sealed class ServiceComponent(Service service, Neighbours others, Proje
                 port.Name, port.Number, port.Published is { } outside && outside != port.Number ? $"{outside} in compose" : "")));
         }
 
-        ports.ToList().ForEach(Advise);
+        ports.ToList().ForEach(NotePort);
         foreach (var port in service.Ports.Where(port => !port.IsTcp))
         {
-            service.Keys.Note(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"'ports' is only for TCP; the program is reachable at {port.Number}/{port.Protocol} on its node without an entry, so keep other users of that port off the node"));
+            service.Keys.AddNote(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"'ports' is only for TCP; the program is reachable at {port.Number}/{port.Protocol} on its node without an entry, so keep other users of that port off the node"));
         }
 
         if (ports.Count == 0 && others.IsReached(service))
         {
-            service.Keys.Note(service.Key.At, "ports", $"'{service.Name}' was closed to other machines in compose, but its port is open in pryvd; {ToClose}. Also list the port under 'ports'");
+            service.Keys.AddNote(service.Key.At, "ports", $"'{service.Name}' was closed to other machines in compose, but its port is open in pryvd; {HowToClosePort}. Also list the port under 'ports'");
         }
 
         service.Routes.Write(ports, _component);
     }
 
-    private void Advise(ServicePort port)
+    private void NotePort(ServicePort port)
     {
-        if (port.Number == PortOfSsh)
+        if (port.Number == SshPort)
         {
-            service.Keys.Note(port.At, "ports", $"most nodes use port {PortOfSsh} for their SSH server, so the program cannot listen on it; give it another port in its settings");
+            service.Keys.AddNote(port.At, "ports", $"most nodes use port {SshPort} for their SSH server, so the program cannot listen on it; give it another port in its settings");
         }
 
         if (port.Published is { } outside && outside != port.Number)
         {
-            service.Keys.Note(port.At, "ports", $"the program listens directly on its node, so it is reached at port {port.Number}, not {outside}; to change that, change the port in the program's settings");
+            service.Keys.AddNote(port.At, "ports", $"the program listens directly on its node, so it is reached at port {port.Number}, not {outside}; to change that, change the port in the program's settings");
         }
 
         if (port.Published is null || port.IsLocal)
         {
-            service.Keys.Note(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"port {port.Number} of '{service.Name}' was closed to other machines in compose, but is open in pryvd; {ToClose}"));
+            service.Keys.AddNote(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"port {port.Number} of '{service.Name}' was closed to other machines in compose, but is open in pryvd; {HowToClosePort}"));
         }
 
-        if (others.AlsoOn(port.Number, service) is { } other)
+        if (others.EarlierServiceOnPort(port.Number, service) is { } other)
         {
-            service.Keys.Note(port.At, "ports", $"'{other}' listens on {port.Number} too, so the two never run on the same node; give one another port in its settings");
+            service.Keys.AddNote(port.At, "ports", $"'{other}' listens on {port.Number} too, so the two never run on the same node; give one another port in its settings");
         }
     }
 }

@@ -5,23 +5,23 @@ namespace Pryvd.Specs.Compose;
 /// <summary>Turns the volumes of a service into folders of the instance's home.</summary>
 internal static class ServiceData
 {
-    private static readonly string[] Clocks = ["/etc/localtime", "/etc/timezone"];
+    private static readonly string[] TimeZoneFiles = ["/etc/localtime", "/etc/timezone"];
 
     /// <summary>Writes the data folders of a service.</summary>
     /// <returns>The container settings for host mounts, network shares and read-only folders, by name.</returns>
-    public static IReadOnlyDictionary<string, IReadOnlyList<string>> Write(Service service, Neighbours others, ComponentText component, ComposeSurroundings around)
+    public static IReadOnlyDictionary<string, IReadOnlyList<string>> Write(Service service, ServiceGraph others, ComponentFileWriter component, ComposeEnvironment environment)
     {
         var folders = new List<string>();
-        foreach (var volume in service.Volumes.Where(volume => volume is { IsTemporary: false, Share.Length: 0 } && !IsOfMachine(volume)))
+        foreach (var volume in service.Volumes.Where(volume => volume is { IsTmpfs: false, Share.Length: 0 } && !IsHostMount(volume)))
         {
             if (volume.IsConfiguration)
             {
-                Note(service, volume, $"{volume.Target} is not mounted; write it under 'files' with 'mount: {volume.Target}', or build an image that has it");
+                AddNote(service, volume, $"{volume.Target} is not mounted; write it under 'files' with 'mount: {volume.Target}', or build an image that has it");
                 continue;
             }
 
             folders.Add(volume.Target);
-            Note(service, volume, others.AlsoWith(volume, service) is { } other
+            AddNote(service, volume, others.OtherServiceWithVolume(volume, service) is { } other
                 ? $"'{other}' shares this folder in compose; in pryvd each has its own. Let them exchange files over the network, or keep these services in compose"
                 : "the data is not copied automatically; docs/import.md explains how to copy the files of a volume");
         }
@@ -37,13 +37,13 @@ internal static class ServiceData
 
         return new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal)
         {
-            [ContainerSettings.Machine] = [.. service.Volumes.Where(IsOfMachine).Select(volume => PartVolumes.OfMachine(volume, around))],
-            [ContainerSettings.Shares] = [.. service.Volumes.Where(volume => volume.Share.Length > 0).Select(volume => Texts.ForComponent(volume.Share))],
+            [ContainerSettings.Machine] = [.. service.Volumes.Where(IsHostMount).Select(volume => PartVolumes.FormatHostMount(volume, environment))],
+            [ContainerSettings.Shares] = [.. service.Volumes.Where(volume => volume.Share.Length > 0).Select(volume => ComposeInterpolator.ForComponent(volume.Share))],
             [ContainerSettings.ReadOnlyData] = [.. service.Volumes.Where(volume => volume.IsReadOnly && folders.Contains(volume.Target)).Select(volume => volume.Target)],
         };
     }
 
-    private static bool IsOfMachine(ServiceVolume volume) => volume.IsPath && (volume.Source.EndsWith(".sock", StringComparison.Ordinal) || Clocks.Contains(volume.Target) || volume.Propagation.Length > 0);
+    private static bool IsHostMount(ServiceVolume volume) => volume.IsPath && (volume.Source.EndsWith(".sock", StringComparison.Ordinal) || TimeZoneFiles.Contains(volume.Target) || volume.Propagation.Length > 0);
 
-    private static void Note(Service service, ServiceVolume volume, string advice) => service.Keys.Note(volume.At, "volumes", advice);
+    private static void AddNote(Service service, ServiceVolume volume, string advice) => service.Keys.AddNote(volume.At, "volumes", advice);
 }

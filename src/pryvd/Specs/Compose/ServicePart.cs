@@ -7,9 +7,9 @@ namespace Pryvd.Specs.Compose;
 /// <param name="all">All services that become parts.</param>
 /// <param name="others">The relationships between the services.</param>
 /// <param name="component">The writer that receives the part.</param>
-internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, Neighbours others, ComponentText component, ComposeSurroundings around)
+internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, ServiceGraph others, ComponentFileWriter component, ComposeEnvironment environment)
 {
-    private readonly Section _deploy = service.Keys.Sub("deploy");
+    private readonly ComposeSection _deploy = service.Keys.Child("deploy");
 
     /// <summary>Writes the part.</summary>
     /// <param name="project">The project name.</param>
@@ -17,29 +17,29 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, N
     /// <param name="address">The service's fixed address, or null.</param>
     public void Write(string project, PartVolumes volumes, string? address)
     {
-        var program = new ServiceProgram(service, component, around);
-        var restart = ServiceRestart.Of(service, others);
-        program.Image($"{project}-{service.Name}", () => service.Keys.Note("build", "build the image first, with 'docker compose build' on the node where you apply the component"));
+        var program = new CommonSettingsWriter(service, component, environment);
+        var restart = ServiceRestart.Create(service, others);
+        program.Image($"{project}-{service.Name}", () => service.Keys.AddNote("build", "build the image first, with 'docker compose build' on the node where you apply the component"));
         if (service.Entrypoint is { } entrypoint)
         {
-            component.Add("entrypoint", [.. entrypoint.Select(Texts.ForComponent)]);
+            component.Add("entrypoint", [.. entrypoint.Select(ComposeInterpolator.ForComponent)]);
         }
 
-        Words("command", service.Command);
+        AddArguments("command", service.Command);
         Environment();
         component.Add("run", restart.IsOnce ? "once" : null);
         After();
         Network();
         component.Add("address", address);
-        program.Restart(restart, _deploy, ServiceHealth.Write(service, Texts.ForComponent, component));
+        program.Restart(restart, _deploy, ServiceHealth.Write(service, ComposeInterpolator.ForComponent, component));
         ServiceResources.Write(service, _deploy, component);
         volumes.Write(component);
-        new PartSettings(service, volumes.Settings, all.Any(other => other.Volumes.Any(PartVolumes.IsEngine)), NetworkOf(service, all) == PartNetwork.Node, around).Write(component);
+        new PartSettings(service, volumes.Settings, all.Any(other => other.Volumes.Any(PartVolumes.IsEngineSocket)), NetworkOf(service, all) == PartNetwork.Node, environment).Write(component);
         program.Stop();
         program.User();
         program.Logs();
-        Copies();
-        service.Keys.NoteRest();
+        Replicas();
+        service.Keys.NoteUnusedKeys();
     }
 
     /// <summary>Returns the network of a part; empty for the shared network.</summary>
@@ -66,7 +66,7 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, N
         }
 
         // If several services have the same name, compose resolves it to one of them at random.
-        var links = all.SelectMany(other => other.Keys.Texts("links")).Select(link => link.Split(':')).Where(link => link.Length > 1 && link[0] == service.Name).Select(link => link[1]);
+        var links = all.SelectMany(other => other.Keys.Strings("links")).Select(link => link.Split(':')).Where(link => link.Length > 1 && link[0] == service.Name).Select(link => link[1]);
         var names = service.HostNames.Concat(links).Distinct(StringComparer.Ordinal)
             .Where(name => SpecRules.IsComponentName(name) && !all.Any(other => other.Name == name) && !all.TakeWhile(other => other != service).Any(earlier => earlier.HostNames.Contains(name))).ToList();
         if (names.Count > 0)
@@ -75,11 +75,11 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, N
         }
     }
 
-    private void Words(string key, IReadOnlyList<string> words)
+    private void AddArguments(string key, IReadOnlyList<string> arguments)
     {
-        if (words.Count > 0)
+        if (arguments.Count > 0)
         {
-            component.Add(key, [.. words.Select(Texts.ForComponent)]);
+            component.Add(key, [.. arguments.Select(ComposeInterpolator.ForComponent)]);
         }
     }
 
@@ -88,7 +88,7 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, N
         var variables = service.Environment.Select(variable => (variable.Name, variable.Value)).Concat(PartSettings.Variables(service)).ToList();
         if (variables.Count > 0)
         {
-            component.Group("environment", () => variables.ForEach(variable => component.Add(variable.Name, Texts.ForComponent(variable.Value))));
+            component.Group("environment", () => variables.ForEach(variable => component.Add(variable.Name, ComposeInterpolator.ForComponent(variable.Value))));
         }
     }
 
@@ -100,9 +100,9 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, N
             component.Add("after", needed.Select(item => (item.Service, StageOf(item.Condition).Word())));
         }
 
-        foreach (var (name, _) in needed.Where(item => StageOf(item.Condition) == PartStage.Healthy && all.First(other => other.Name == item.Service).Keys.Sub("healthcheck").Take("test") is null))
+        foreach (var (name, _) in needed.Where(item => StageOf(item.Condition) == PartStage.Healthy && all.First(other => other.Name == item.Service).Keys.Child("healthcheck").Take("test") is null))
         {
-            service.Keys.Note("depends_on", $"waits only until '{name}' is running, because a health check defined in its image is not imported; write the check under 'checks' of that part");
+            service.Keys.AddNote("depends_on", $"waits only until '{name}' is running, because a health check defined in its image is not imported; write the check under 'checks' of that part");
         }
     }
 
@@ -113,18 +113,18 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, N
         _ => PartStage.Running,
     };
 
-    private void Copies()
+    private void Replicas()
     {
-        var copies = _deploy.Text("replicas") ?? service.Keys.Text("scale") ?? "1";
-        if (int.TryParse(copies, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count is > 0 and <= SpecLimits.PartCount)
+        var replicas = _deploy.Text("replicas") ?? service.Keys.Text("scale") ?? "1";
+        if (int.TryParse(replicas, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count is > 0 and <= SpecLimits.PartCount)
         {
-            component.Amount("count", count == 1 ? null : copies);
+            component.AddUnquoted("count", count == 1 ? null : replicas);
         }
         else
         {
-            service.Keys.Note(service.Key.At, "scale", $"'{service.Name}' has {copies} containers in compose, but gets one in pryvd; a part can have 1 to {SpecLimits.PartCount}");
+            service.Keys.AddNote(service.Key.At, "scale", $"'{service.Name}' has {replicas} containers in compose, but gets one in pryvd; a part can have 1 to {SpecLimits.PartCount}");
         }
 
-        _deploy.NoteRest("deploy.");
+        _deploy.NoteUnusedKeys("deploy.");
     }
 }

@@ -9,7 +9,7 @@ namespace Pryvd.Specs.Compose;
 /// <param name="Number">The port that the program listens on, which in pryvd is a port of the node.</param>
 /// <param name="Published">The host port in compose; null if only other services can reach the port.</param>
 /// <param name="Address">The address on which the port is published; empty for all.</param>
-internal sealed record ServicePort(string Name, int Number, int? Published, string Address, Place At)
+internal sealed record ServicePort(string Name, int Number, int? Published, string Address, SourcePosition At)
 {
     private const string Tcp = "tcp";
 
@@ -21,15 +21,15 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
     public bool IsNamed { get; private init; }
 
     /// <summary>Whether compose publishes the port on any free host port.</summary>
-    public bool IsAnywhere { get; private init; }
+    public bool IsEphemeral { get; private init; }
 
     /// <summary>Whether the port is published only on the loopback interface.</summary>
     public bool IsLocal => Address is "localhost" or "::1" || Address.StartsWith("127.", StringComparison.Ordinal);
 
-    public static IReadOnlyList<ServicePort> Of(Section service, Texts texts) =>
+    public static IReadOnlyList<ServicePort> ReadAll(ComposeSection service, ComposeInterpolator interpolator) =>
     [
-        .. service.Items("ports").SelectMany(item => item is YamlMap map ? Described(service.Of(map), map) : Short(service, texts.Of(item), item.At, isPublished: true))
-            .Concat(service.Items("expose").SelectMany(item => Short(service, texts.Of(item), item.At, isPublished: false)))
+        .. service.Items("ports").SelectMany(item => item is YamlMap map ? ParseLongSyntax(service.Wrap(map), map) : ParseShortSyntax(service, interpolator.Interpolate(item), item.At, isPublished: true))
+            .Concat(service.Items("expose").SelectMany(item => ParseShortSyntax(service, interpolator.Interpolate(item), item.At, isPublished: false)))
             .DistinctBy(port => (port.Number, port.Protocol, port.Published, port.Address))
 
             // One port over the limit is enough to trigger the validation error.
@@ -37,9 +37,9 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
     ];
 
     /// <summary>Creates a port that is not declared, but that other services use.</summary>
-    public static ServicePort Used(int number, Place at) => new(NameOf(number), number, null, "", at);
+    public static ServicePort Inferred(int number, SourcePosition at) => new(NameOf(number), number, null, "", at);
 
-    private static IEnumerable<ServicePort> Described(Section port, YamlMap map)
+    private static IEnumerable<ServicePort> ParseLongSyntax(ComposeSection port, YamlMap map)
     {
         var ports = Read(port, port.Text("target") ?? "", port.Text("published") ?? "", port.Text("host_ip") ?? "", port.Text("protocol") ?? Tcp, map.At, isPublished: true);
         var name = port.Text("name");
@@ -47,27 +47,27 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
     }
 
     /// <summary>Parses [[ADDRESS:]PUBLISHED:]PORT[/PROTOCOL], where ports may be ranges.</summary>
-    private static IEnumerable<ServicePort> Short(Section service, string text, Place at, bool isPublished)
+    private static IEnumerable<ServicePort> ParseShortSyntax(ComposeSection service, string text, SourcePosition at, bool isPublished)
     {
-        var (ports, protocol) = Last(text, '/') is ({ } before, var after) ? (before, after) : (text, Tcp);
-        var (outside, own) = Last(ports, ':');
-        var (address, published) = Last(outside ?? "", ':');
+        var (ports, protocol) = SplitAtLast(text, '/') is ({ } before, var after) ? (before, after) : (text, Tcp);
+        var (outside, own) = SplitAtLast(ports, ':');
+        var (address, published) = SplitAtLast(outside ?? "", ':');
         return Read(service, own, published, address ?? "", protocol, at, isPublished);
     }
 
-    private static IEnumerable<ServicePort> Read(Section service, string own, string published, string address, string protocol, Place at, bool isPublished)
+    private static IEnumerable<ServicePort> Read(ComposeSection service, string own, string published, string address, string protocol, SourcePosition at, bool isPublished)
     {
         var numbers = Range(own);
         var outside = Range(published);
         if (numbers.Count == 0)
         {
-            service.Note(at, "ports", $"'{Model.Clip.To(own, 64)}' is not a valid port, and was left out");
+            service.AddNote(at, "ports", $"'{Model.Clip.To(own, 64)}' is not a valid port, and was left out");
             return [];
         }
 
         if (numbers.Count > SpecLimits.Ports)
         {
-            service.Note(at, "ports", $"'{own}' is {numbers.Count} ports, but a component can have at most {SpecLimits.Ports}; they were left out. List only the ports that clients use, or give the component the network of the node");
+            service.AddNote(at, "ports", $"'{own}' is {numbers.Count} ports, but a component can have at most {SpecLimits.Ports}; they were left out. List only the ports that clients use, or give the component the network of the node");
             return [];
         }
 
@@ -78,12 +78,12 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
             return new ServicePort(NameOf(number), number, isPublished ? hostPort : null, address.Trim('[', ']'), at)
             {
                 Protocol = protocol.ToLowerInvariant(),
-                IsAnywhere = isPublished && outside.Count <= i,
+                IsEphemeral = isPublished && outside.Count <= i,
             };
         });
     }
 
-    private static (string? Before, string After) Last(string text, char separator) =>
+    private static (string? Before, string After) SplitAtLast(string text, char separator) =>
         text.LastIndexOf(separator) is >= 0 and var at ? (text[..at], text[(at + 1)..]) : (null, text);
 
     /// <summary>Parses a port or port range. The count is 0 if the text is invalid.</summary>

@@ -11,9 +11,9 @@ namespace Pryvd.Specs.Compose;
 /// <param name="Port">The port that receives the requests; null if not specified.</param>
 internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? Port)
 {
-    private const int UsualPort = 80;
+    private const int DefaultPort = 80;
 
-    public static ServiceRoutes Of(Section service, IReadOnlyList<ServiceVariable> environment, ProjectFacts project)
+    public static ServiceRoutes Read(ComposeSection service, IReadOnlyList<ServiceVariable> environment, ProjectInfo project)
     {
         if (project.HasOwnProxy)
         {
@@ -22,9 +22,9 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
 
         var labels = service.Labels();
         var variables = environment.ToDictionary(variable => variable.Name, variable => variable.Value, StringComparer.Ordinal);
-        var hosts = TraefikRoutes.Of(service, labels, project).Concat(OfVariables(service, environment, variables));
-        var port = labels.Select(label => LabelOfPort().Match(label)).FirstOrDefault(match => match.Success)?.Groups[1].Value ?? variables.GetValueOrDefault("VIRTUAL_PORT");
-        int? defaultPort = variables.ContainsKey("VIRTUAL_HOST") ? UsualPort : null;
+        var hosts = TraefikRoutes.Read(service, labels, project).Concat(FromVariables(service, environment, variables));
+        var port = labels.Select(label => PortLabel().Match(label)).FirstOrDefault(match => match.Success)?.Groups[1].Value ?? variables.GetValueOrDefault("VIRTUAL_PORT");
+        int? defaultPort = variables.ContainsKey("VIRTUAL_HOST") ? DefaultPort : null;
         return new ServiceRoutes(
             [.. hosts.Distinct()],
             int.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and <= 65_535 ? number : defaultPort);
@@ -32,7 +32,7 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
 
     /// <summary>Writes the routes.</summary>
     /// <param name="ports">The service's ports.</param>
-    public void Write(IReadOnlyList<ServicePort> ports, ComponentText component)
+    public void Write(IReadOnlyList<ServicePort> ports, ComponentFileWriter component)
     {
         if (Hosts.Count > 0 && (ports.FirstOrDefault(port => port.Number == Port) ?? ports.FirstOrDefault()) is { } target)
         {
@@ -40,7 +40,7 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
         }
     }
 
-    private static IEnumerable<string> OfVariables(Section service, IReadOnlyList<ServiceVariable> environment, Dictionary<string, string> variables)
+    private static IEnumerable<string> FromVariables(ComposeSection service, IReadOnlyList<ServiceVariable> environment, Dictionary<string, string> variables)
     {
         var names = (variables.GetValueOrDefault("VIRTUAL_HOST") ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         if (names.Length == 0)
@@ -65,7 +65,7 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
 
         if (reason.Length > 0)
         {
-            service.Note(environment.First(variable => variable.Name == "VIRTUAL_HOST"), Withheld(reason));
+            service.AddNote(environment.First(variable => variable.Name == "VIRTUAL_HOST"), NoRouteAdvice(reason));
             return [];
         }
 
@@ -74,7 +74,7 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
 
     /// <summary>Returns the note for a service that gets no route.</summary>
     /// <param name="reason">The traffic that the service received in compose.</param>
-    public static string Withheld(string reason) => $"it received {reason} in compose, but a route would let all clients in, so none was created. Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
+    public static string NoRouteAdvice(string reason) => $"it received {reason} in compose, but a route would let all clients in, so none was created. Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
 
     [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9.-]*\z", RegexOptions.CultureInvariant)]
     private static partial Regex Host();
@@ -83,5 +83,5 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
     private static partial Regex Path();
 
     [GeneratedRegex(@"\.loadbalancer\.server\.port=(\d+)\z", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
-    private static partial Regex LabelOfPort();
+    private static partial Regex PortLabel();
 }

@@ -6,63 +6,63 @@ namespace Pryvd.Specs.Compose;
 internal static partial class TraefikRoutes
 {
     // These middlewares only modify or count requests. Any other may restrict access.
-    private static readonly string[] Open = ["buffering", "circuitbreaker", "compress", "contenttype", "errors", "headers", "inflightreq", "ratelimit", "redirectregex", "redirectscheme", "retry"];
+    private static readonly string[] NonRestrictingMiddlewares = ["buffering", "circuitbreaker", "compress", "contenttype", "errors", "headers", "inflightreq", "ratelimit", "redirectregex", "redirectscheme", "retry"];
 
-    public static IReadOnlyList<string> Of(Section service, IReadOnlyList<string> labels, ProjectFacts project)
+    public static IReadOnlyList<string> Read(ComposeSection service, IReadOnlyList<string> labels, ProjectInfo project)
     {
         var enabled = labels.Select(label => Enabled().Match(label)).LastOrDefault(match => match.Success)?.Groups[1].Value.ToLowerInvariant();
         var routers = labels.Select(label => Router().Match(label)).Where(match => match.Success)
             .GroupBy(match => match.Groups["name"].Value, match => (What: match.Groups["what"].Value.ToLowerInvariant(), Value: match.Groups["value"].Value), StringComparer.Ordinal)
             .Select(router => router.DistinctBy(label => label.What).ToDictionary(label => label.What, label => label.Value, StringComparer.Ordinal))
-            .Select(router => (Rule: router.GetValueOrDefault("rule", ""), Reason: ReasonOf(router, project)))
+            .Select(router => (Rule: router.GetValueOrDefault("rule", ""), Reason: RestrictionOf(router, project)))
             .Where(router => HostsOf(router.Rule).Count > 0).ToList();
         if (routers.Count == 0)
         {
             return [];
         }
 
-        if (enabled == "false" || (enabled is null && !project.IsOpenByDefault))
+        if (enabled == "false" || (enabled is null && !project.IsExposedByDefault))
         {
-            service.Note("labels", $"{string.Join(", ", routers.SelectMany(router => HostsOf(router.Rule)).Distinct())}: Traefik does not serve this service ('traefik.enable'), so no route was created");
+            service.AddNote("labels", $"{string.Join(", ", routers.SelectMany(router => HostsOf(router.Rule)).Distinct())}: Traefik does not serve this service ('traefik.enable'), so no route was created");
             return [];
         }
 
         // A host name that one router protects must not be exposed through another.
-        var withheld = routers.Where(router => router.Reason.Length > 0).ToList();
-        foreach (var (rule, reason) in withheld)
+        var restricted = routers.Where(router => router.Reason.Length > 0).ToList();
+        foreach (var (rule, reason) in restricted)
         {
-            service.Note("labels", $"{string.Join(", ", HostsOf(rule))}: {ServiceRoutes.Withheld(reason)}");
+            service.AddNote("labels", $"{string.Join(", ", HostsOf(rule))}: {ServiceRoutes.NoRouteAdvice(reason)}");
         }
 
-        var kept = withheld.SelectMany(router => HostsOf(router.Rule)).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var routes = routers.SelectMany(router => HostsOf(router.Rule).Where(host => !kept.Contains(host)).SelectMany(host => PathsOf(router.Rule).Select(path => host.ToLowerInvariant() + path))).ToList();
+        var restrictedHosts = restricted.SelectMany(router => HostsOf(router.Rule)).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var routes = routers.SelectMany(router => HostsOf(router.Rule).Where(host => !restrictedHosts.Contains(host)).SelectMany(host => PathsOf(router.Rule).Select(path => host.ToLowerInvariant() + path))).ToList();
         foreach (var route in routes.Where(route => route.Contains('/', StringComparison.Ordinal)))
         {
-            service.Note("labels", $"{route}: the route matches this path and its subpaths; Traefik's PathPrefix also matches {route}-1 and any other path with that prefix");
+            service.AddNote("labels", $"{route}: the route matches this path and its subpaths; Traefik's PathPrefix also matches {route}-1 and any other path with that prefix");
         }
 
         return routes;
     }
 
     /// <summary>Describes how a router restricts the requests for its host names; empty if it passes all of them.</summary>
-    private static string ReasonOf(Dictionary<string, string> router, ProjectFacts project)
+    private static string RestrictionOf(Dictionary<string, string> router, ProjectInfo project)
     {
         var rule = router.GetValueOrDefault("rule", "");
-        var guards = Names(router, "middlewares").Where(name => !Open.Contains(project.Middlewares.GetValueOrDefault(name.Replace("@docker", "", StringComparison.Ordinal), ""), StringComparer.Ordinal)).ToList();
-        var doors = Names(router, "entrypoints").Where(name => !PublicDoor().IsMatch(name)).ToList();
-        if (!WholeHosts().IsMatch(rule) && !Paths().IsMatch(rule))
+        var restrictions = Names(router, "middlewares").Where(name => !NonRestrictingMiddlewares.Contains(project.Middlewares.GetValueOrDefault(name.Replace("@docker", "", StringComparison.Ordinal), ""), StringComparer.Ordinal)).ToList();
+        var privateEntryPoints = Names(router, "entrypoints").Where(name => !PublicEntryPoint().IsMatch(name)).ToList();
+        if (!HostOnlyRule().IsMatch(rule) && !Paths().IsMatch(rule))
         {
             return $"only requests matching the rule {Model.Clip.To(rule, 128)}";
         }
 
-        if (guards.Count > 0)
+        if (restrictions.Count > 0)
         {
-            return $"only requests allowed by '{string.Join("', '", guards)}'";
+            return $"only requests allowed by '{string.Join("', '", restrictions)}'";
         }
 
-        if (doors.Count > 0)
+        if (privateEntryPoints.Count > 0)
         {
-            return $"only requests through '{string.Join("', '", doors)}'";
+            return $"only requests through '{string.Join("', '", privateEntryPoints)}'";
         }
 
         return router.ContainsKey("tls.options") ? "only clients allowed by its 'tls.options'" : "";
@@ -84,7 +84,7 @@ internal static partial class TraefikRoutes
 
     // Matches rules such as Host(`a.example`) || Host(`b.example`, `c.example`).
     [GeneratedRegex(@"^[\s(]*Host\([^()]*\)[\s)]*(?:\|\|[\s(]*Host\([^()]*\)[\s)]*)*\z", RegexOptions.CultureInvariant)]
-    private static partial Regex WholeHosts();
+    private static partial Regex HostOnlyRule();
 
     // Matches rules such as Host(`a.example`) && PathPrefix(`/api`), also with several hosts or paths in parentheses.
     [GeneratedRegex(
@@ -99,5 +99,5 @@ internal static partial class TraefikRoutes
     private static partial Regex Quoted();
 
     [GeneratedRegex("web|http|public|external", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
-    private static partial Regex PublicDoor();
+    private static partial Regex PublicEntryPoint();
 }

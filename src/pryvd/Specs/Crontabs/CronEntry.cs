@@ -15,23 +15,23 @@ internal sealed record CronEntry(string Times, string Command, int Line, IReadOn
     /// Splits a command into the command line and its standard input. The input follows the first <c>%</c>, and each further
     /// <c>%</c> is a newline.
     /// </summary>
-    public static (string Line, string? Input) Parts(string command)
+    public static (string Line, string? Input) SplitInput(string command)
     {
-        var parts = new List<StringBuilder> { new() };
+        var segments = new List<StringBuilder> { new() };
         for (var at = 0; at < command.Length; at++)
         {
             if (command[at] == '%')
             {
-                parts.Add(new StringBuilder());
+                segments.Add(new StringBuilder());
             }
             else
             {
                 at += command[at] == '\\' && at + 1 < command.Length && command[at + 1] == '%' ? 1 : 0;
-                parts[^1].Append(command[at]);
+                segments[^1].Append(command[at]);
             }
         }
 
-        return (parts[0].ToString(), parts.Count == 1 ? null : string.Join('\n', parts.Skip(1)));
+        return (segments[0].ToString(), segments.Count == 1 ? null : string.Join('\n', segments.Skip(1)));
     }
 
     /// <summary>Splits the command into its first word, which is the user in system crontabs, and the rest.</summary>

@@ -13,29 +13,29 @@ public static partial class Crontab
     private const string Zone = "CRON_TZ";
 
     /// <summary>The folder in which packages install their crontabs.</summary>
-    private const string Packages = "/cron.d/";
+    private const string PackageFolder = "/cron.d/";
 
     /// <summary>The variables that cron itself interprets.</summary>
-    private static readonly string[] OfCron = [Shell, Mail, Zone, "MAILFROM", "CONTENT_TYPE", "CONTENT_TRANSFER_ENCODING", "RANDOM_DELAY"];
+    private static readonly string[] CronVariables = [Shell, Mail, Zone, "MAILFROM", "CONTENT_TYPE", "CONTENT_TRANSFER_ENCODING", "RANDOM_DELAY"];
 
-    public static bool IsOne(string text) => CronText.IsOne(text);
+    public static bool IsCrontab(string text) => CrontabParser.IsCrontab(text);
 
     /// <summary>Imports a crontab.</summary>
     /// <param name="file">The file path, used in notes.</param>
     /// <param name="text">A user crontab, or a system crontab in which each line names a user.</param>
-    /// <param name="around">Provides the machine's users and time zone.</param>
-    public static ImportedComponents Import(string file, string text, ComposeSurroundings around)
+    /// <param name="environment">Provides the machine's users and time zone.</param>
+    public static ImportedComponents Import(string file, string text, ComposeEnvironment environment)
     {
-        var (entries, unknown) = CronText.Read(text);
-        if (ImportedComponents.TooMany(file, entries.Count) is { } fault)
+        var (entries, unknown) = CrontabParser.Read(text);
+        if (ImportedComponents.ValidateCount(file, entries.Count) is { } fault)
         {
             return new ImportedComponents([], [], fault);
         }
 
-        var accounts = new Accounts(around);
-        var path = file.StartsWith('/') ? file : $"{around.Folder}/{file}";
-        var (hasUsers, owner) = (HasUsers(path), OwnerOf(path, around));
-        var (notes, names) = (new Notes(file, _ => null), new CronNames(path.Contains(Packages, StringComparison.Ordinal) ? Paths.Last(path) : "", hasUsers ? "crontab" : $"{owner}-crontab"));
+        var accounts = new Accounts(environment);
+        var path = file.StartsWith('/') ? file : $"{environment.Folder}/{file}";
+        var (hasUsers, owner) = (HasUsers(path), OwnerOf(path, environment));
+        var (notes, names) = (new ImportNotes(file, _ => null), new CronNames(path.Contains(PackageFolder, StringComparison.Ordinal) ? Paths.FileName(path) : "", hasUsers ? "crontab" : $"{owner}-crontab"));
         if (!hasUsers && entries.Count > 0 && entries.All(entry => accounts.Find(entry.Split().First) is not null))
         {
             notes.Add(new ImportNote(file, entries[0].Line, entries[0].Split().First, "is treated as the program of this line, as in a user crontab; if it is a user name, import the file from its system location, /etc/crontab or /etc/cron.d"));
@@ -47,65 +47,65 @@ public static partial class Crontab
         ImportedComponent Component(CronEntry entry)
         {
             var (user, command) = hasUsers ? entry.Split() : (owner, entry.Command);
-            var name = names.Of(CronEntry.Parts(command).Line, entries.Count == 1);
-            var yaml = Write(name, entry, command, user, accounts.Find(user)?.Home, around, advice => notes.Add(new ImportNote(file, entry.Line, name, advice)));
+            var name = names.Allocate(CronEntry.SplitInput(command).Line, entries.Count == 1);
+            var yaml = Write(name, entry, command, user, accounts.Find(user)?.Home, environment, advice => notes.Add(new ImportNote(file, entry.Line, name, advice)));
             if (entry.Variables.GetValueOrDefault(Mail) is { Length: > 0 } address)
             {
                 notes.Add(new ImportNote(file, entry.Line, Mail, $"output is not mailed to {Model.Clip.To(address, 64)}; 'pryvd logs' shows it, and 'pryvd status' lists failed runs"));
             }
 
             notes.Add(new ImportNote(file, entry.Line, "line", "delete it from the crontab when you apply the component, or it runs twice"));
-            Refusals.Of(name, yaml).ToList().ForEach(refusal => notes.Add(new ImportNote(file, entry.Line, name, refusal)));
+            ImportValidator.Validate(name, yaml).ToList().ForEach(rejection => notes.Add(new ImportNote(file, entry.Line, name, rejection)));
             return new ImportedComponent(name, yaml);
         }
     }
 
     /// <summary>Whether the file is a system crontab, which names a user before each command.</summary>
-    private static bool HasUsers(string path) => path.EndsWith("/etc/crontab", StringComparison.Ordinal) || path.Contains(Packages, StringComparison.Ordinal);
+    private static bool HasUsers(string path) => path.EndsWith("/etc/crontab", StringComparison.Ordinal) || path.Contains(PackageFolder, StringComparison.Ordinal);
 
     /// <summary>A user crontab is named after its owner, or else comes from the current user's <c>crontab -l</c>.</summary>
-    private static string OwnerOf(string path, ComposeSurroundings around) =>
-        path.Contains("/cron/", StringComparison.Ordinal) ? Paths.Last(path) : around.Variable("USER") ?? around.Variable("LOGNAME") ?? Accounts.Root;
+    private static string OwnerOf(string path, ComposeEnvironment environment) =>
+        path.Contains("/cron/", StringComparison.Ordinal) ? Paths.FileName(path) : environment.Variable("USER") ?? environment.Variable("LOGNAME") ?? Accounts.Root;
 
-    private static string Write(string name, CronEntry entry, string command, string user, string? home, ComposeSurroundings around, Action<string> note)
+    private static string Write(string name, CronEntry entry, string command, string user, string? home, ComposeEnvironment environment, Action<string> addNote)
     {
-        var component = new ComponentText();
+        var component = new ComponentFileWriter();
         component.Add("component", name);
-        Times(component, entry, around.Zone, note);
-        component.Add("command", [entry.Variables.GetValueOrDefault(Shell) ?? "/bin/sh", "-c", Texts.ForComponent(Script(command))]);
+        Times(component, entry, environment.TimeZone, addNote);
+        component.Add("command", [entry.Variables.GetValueOrDefault(Shell) ?? "/bin/sh", "-c", ComposeInterpolator.ForComponent(Script(command))]);
         Environment(component, entry, home);
         component.Add("user", user == Accounts.Root ? null : user);
-        ThisMachine.Write(component, around, note);
+        LocalNodeConstraint.Write(component, environment, addNote);
         return component.ToString();
     }
 
-    private static void Times(ComponentText component, CronEntry entry, string machineZone, Action<string> note)
+    private static void Times(ComponentFileWriter component, CronEntry entry, string machineZone, Action<string> addNote)
     {
         if (entry.Times.Equals(CronEntry.Reboot, StringComparison.OrdinalIgnoreCase))
         {
             component.Add("run", "each_boot");
             component.Group("restart", () => component.Add("retries", 0));
-            note("@reboot: it also runs once when it is applied; for a long-running program, remove 'run' and 'retries'");
+            addNote("@reboot: it also runs once when it is applied; for a long-running program, remove 'run' and 'retries'");
             return;
         }
 
         UnitTimer.Write(component, entry.Times, entry.Variables.GetValueOrDefault(Zone) ?? machineZone);
-        if (RunTimes.Problem(new ScheduleSpec(entry.Times, ScheduleSpec.Utc)) is { } problem)
+        if (CronSchedule.Validate(new ScheduleSpec(entry.Times, ScheduleSpec.Utc)) is { } error)
         {
-            note(problem);
+            addNote(error);
         }
     }
 
-    private static void Environment(ComponentText component, CronEntry entry, string? home)
+    private static void Environment(ComponentFileWriter component, CronEntry entry, string? home)
     {
-        var variables = entry.Variables.Where(variable => !OfCron.Contains(variable.Key)).ToDictionary(StringComparer.Ordinal);
+        var variables = entry.Variables.Where(variable => !CronVariables.Contains(variable.Key)).ToDictionary(StringComparer.Ordinal);
         variables.TryAdd("PATH", "/usr/bin:/bin");
         if (home is not null)
         {
             variables.TryAdd("HOME", home);
         }
 
-        component.Group("environment", () => variables.OrderBy(variable => variable.Key, StringComparer.Ordinal).ToList().ForEach(variable => component.Add(variable.Key, Texts.ForComponent(variable.Value))));
+        component.Group("environment", () => variables.OrderBy(variable => variable.Key, StringComparer.Ordinal).ToList().ForEach(variable => component.Add(variable.Key, ComposeInterpolator.ForComponent(variable.Value))));
     }
 
     /// <summary>
@@ -114,7 +114,7 @@ public static partial class Crontab
     /// </summary>
     private static string Script(string command)
     {
-        var (line, input) = CronEntry.Parts(command);
+        var (line, input) = CronEntry.SplitInput(command);
         var script = input is null ? $"cd; {line}" : $"cd\n{{\n{line}\n}} <<'END'\n{input}\nEND";
         return Background().IsMatch(line) ? $"{script}\nwait" : script;
     }

@@ -8,7 +8,7 @@ internal static partial class CalendarTime
 {
     private const int Weekday = 4;
 
-    private static readonly Dictionary<string, string> Words = new(StringComparer.OrdinalIgnoreCase)
+    private static readonly Dictionary<string, string> Keywords = new(StringComparer.OrdinalIgnoreCase)
     {
         ["minutely"] = "* * * * *", ["hourly"] = "0 * * * *", ["daily"] = "0 0 * * *", ["weekly"] = "0 0 * * 1", ["monthly"] = "0 0 1 * *",
         ["quarterly"] = "0 0 1 1,4,7,10 *", ["semiannually"] = "0 0 1 1,7 *", ["yearly"] = "0 0 1 1 *", ["annually"] = "0 0 1 1 *",
@@ -20,36 +20,36 @@ internal static partial class CalendarTime
     /// <param name="text">For example <c>Mon..Fri *-*-* 03:00 Europe/Paris</c>.</param>
     public static (string At, string Zone)? Read(string text)
     {
-        var words = text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries).ToList();
-        var zone = words.Count > 1 && Zone().IsMatch(words[^1]) ? words[^1] : "";
-        words.RemoveRange(words.Count - (zone.Length > 0 ? 1 : 0), zone.Length > 0 ? 1 : 0);
-        if (words is [var only] && Words.TryGetValue(only, out var known))
+        var tokens = text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries).ToList();
+        var zone = tokens.Count > 1 && Zone().IsMatch(tokens[^1]) ? tokens[^1] : "";
+        tokens.RemoveRange(tokens.Count - (zone.Length > 0 ? 1 : 0), zone.Length > 0 ? 1 : 0);
+        if (tokens is [var only] && Keywords.TryGetValue(only, out var known))
         {
             return (known, zone);
         }
 
-        var weekday = words.Count > 0 && char.IsAsciiLetter(words[0][0]) ? WeekdayOf(words[0]) : "*";
-        var rest = words.Skip(words.Count > 0 && char.IsAsciiLetter(words[0][0]) ? 1 : 0).ToList();
+        var weekday = tokens.Count > 0 && char.IsAsciiLetter(tokens[0][0]) ? WeekdayOf(tokens[0]) : "*";
+        var rest = tokens.Skip(tokens.Count > 0 && char.IsAsciiLetter(tokens[0][0]) ? 1 : 0).ToList();
         var date = rest.Count > 0 && !rest[0].Contains(':', StringComparison.Ordinal) ? rest[0] : "*-*-*";
-        var time = rest.Find(word => word.Contains(':', StringComparison.Ordinal)) ?? "00:00";
+        var time = rest.Find(token => token.Contains(':', StringComparison.Ordinal)) ?? "00:00";
         return rest.Count <= 2 && weekday is not null && DateOf(date) is var (day, month) && TimeOf(time) is var (minute, hour) && (day == "*" || weekday == "*")
             ? ($"{minute} {hour} {day} {month} {weekday}", zone) : null;
     }
 
     /// <summary>Converts an interval to a cron schedule. Returns null unless the runs fall on the same times every day.</summary>
-    public static string? Every(string pause) => UnitAmounts.Time(pause) switch
+    public static string? Every(string interval) => UnitQuantities.Time(interval) switch
     {
-        "24h" => Words["daily"],
-        "168h" => Words["weekly"],
-        "1h" => Words["hourly"],
-        "1m" or "60s" => Words["minutely"],
+        "24h" => Keywords["daily"],
+        "168h" => Keywords["weekly"],
+        "1h" => Keywords["hourly"],
+        "1m" or "60s" => Keywords["minutely"],
         [.. var hours, 'h'] when Divides(hours, 24) => $"0 */{hours} * * *",
         [.. var minutes, 'm'] when Divides(minutes, 60) => $"*/{minutes} * * * *",
         _ => null,
     };
 
     /// <summary>Merges schedules that differ in at most one field. Returns null if that is not possible.</summary>
-    public static string? Joined(IReadOnlyList<string> times)
+    public static string? Merge(IReadOnlyList<string> times)
     {
         var fields = times.Select(time => time.Split(' ')).ToList();
         var different = Enumerable.Range(0, Weekday + 1).Where(i => fields.Select(field => field[i]).Distinct().Count() > 1).ToList();
@@ -66,7 +66,7 @@ internal static partial class CalendarTime
         return null;
     }
 
-    private static bool Divides(string text, int whole) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var part) && part > 0 && whole % part == 0;
+    private static bool Divides(string text, int period) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var part) && part > 0 && period % part == 0;
 
     private static string? WeekdayOf(string text)
     {
@@ -86,8 +86,8 @@ internal static partial class CalendarTime
 
     private static (string Minute, string Hour)? TimeOf(string time)
     {
-        var parts = time.Split(':');
-        return parts is [_, _] or [_, _, "0" or "00"] ? Both(Field(parts[1], 59), Field(parts[0], 23)) : null;
+        var segments = time.Split(':');
+        return segments is [_, _] or [_, _, "0" or "00"] ? Both(Field(segments[1], 59), Field(segments[0], 23)) : null;
     }
 
     private static (string, string)? Both(string? one, string? two) => one is null || two is null ? null : (one, two);
@@ -95,8 +95,8 @@ internal static partial class CalendarTime
     /// <summary>Converts one field: <c>0/15</c> becomes <c>*/15</c>, and <c>1..5</c> becomes <c>1-5</c>.</summary>
     private static string? Field(string text, int last)
     {
-        var parts = text.Split(',').Select(part => FieldPart().Match(part)).ToList();
-        return parts.TrueForAll(part => part.Success) ? string.Join(',', parts.Select(part => Part(part, last))) : null;
+        var segments = text.Split(',').Select(part => FieldPart().Match(part)).ToList();
+        return segments.TrueForAll(part => part.Success) ? string.Join(',', segments.Select(part => Part(part, last))) : null;
     }
 
     private static string Part(Match part, int last)

@@ -23,11 +23,11 @@ internal static class UnitAdvice
 
     public static string? For(string key)
     {
-        var row = Array.Find(Table, row => row.Keys.Split(' ').Any(pattern => Fits(key, pattern)));
+        var row = Array.Find(Table, row => row.Keys.Split(' ').Any(pattern => Matches(key, pattern)));
         return row.Keys is null ? "is unknown and was skipped; check the spelling" : row.Advice;
     }
 
-    private static bool Fits(string key, string pattern)
+    private static bool Matches(string key, string pattern)
     {
         if (pattern.EndsWith('*'))
         {

@@ -8,15 +8,15 @@ namespace Pryvd.Specs.Units;
 /// <param name="unit">The unit's settings.</param>
 /// <param name="manager">The systemd instance that runs the unit.</param>
 /// <param name="timer">The unit's timer; null if it has none.</param>
-/// <param name="around">The machine that the unit comes from.</param>
-internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manager, UnitTimer? timer, ComposeSurroundings around)
+/// <param name="environment">The machine that the unit comes from.</param>
+internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manager, UnitTimer? timer, ComposeEnvironment environment)
 {
-    private const string UsualGrace = "90s";
+    private const string DefaultGrace = "90s";
 
     /// <summary>The longest stop grace period that a component can have.</summary>
-    private const string LongestGrace = "1h";
+    private const string MaxGrace = "1h";
 
-    private readonly ComponentText _component = new();
+    private readonly ComponentFileWriter _component = new();
 
     private bool IsJob => unit.Text("Type") == "oneshot" || timer is not null;
 
@@ -32,29 +32,29 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
         }
 
         _component.Add("driver", "systemd");
-        _component.Add("command", [.. new UnitScript(unit, IsJob, variables).Command(user.Name).Select(Texts.ForComponent)]);
+        _component.Add("command", [.. new UnitScript(unit, IsJob, variables).Command(user.Name).Select(ComposeInterpolator.ForComponent)]);
         if (variables.Own.Count > 0)
         {
-            _component.Group("environment", () => variables.Own.ToList().ForEach(variable => _component.Add(variable.Key, Texts.ForComponent(variable.Value), variables.IsSplit(variable.Key) ? "its value is also written out in 'command'" : "")));
+            _component.Group("environment", () => variables.Own.ToList().ForEach(variable => _component.Add(variable.Key, ComposeInterpolator.ForComponent(variable.Value), variables.IsSplit(variable.Key) ? "its value is also written out in 'command'" : "")));
         }
 
-        new UnitRest(unit, manager, IsJob, user.Group, around).Write(_component);
+        new UnitPassthrough(unit, manager, IsJob, user.Group, environment).Write(_component);
         Restart(isScheduled);
         Limits();
         Stop();
         _component.Add("user", user.Name);
-        Rights(user.Name);
-        ThisMachine.Write(_component, around, advice => unit.Note("ExecStart", advice));
-        NoteNeeds();
+        WriteCapabilities(user.Name);
+        LocalNodeConstraint.Write(_component, environment, advice => unit.AddNote("ExecStart", advice));
+        NoteDependencies();
         NoteTemplate(user);
-        unit.NoteKept("StateDirectory", "ExecReload");
-        unit.NoteRest();
+        unit.MarkForAdvice("StateDirectory", "ExecReload");
+        unit.NoteUnusedKeys();
         return _component.ToString();
     }
 
     private void Restart(bool isScheduled)
     {
-        var (policy, delay) = (unit.Text("Restart") ?? "no", unit.Amount(UnitAmounts.Pause, "RestartSec"));
+        var (policy, delay) = (unit.Text("Restart") ?? "no", unit.Amount(UnitQuantities.RestartDelay, "RestartSec"));
         string? retries = null;
         if (IsJob && !isScheduled && policy == "no")
         {
@@ -68,29 +68,29 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
         if (IsJob && !isScheduled)
         {
             // An installed unit starts either at boot, or at suspend or shutdown.
-            var installed = unit.Of("WantedBy", "RequiredBy", "UpheldBy");
-            var isAtBoot = timer is null && installed.SelectMany(unit.Words).Any(target => !OtherTimes().IsMatch(target));
+            var installed = unit.Take("WantedBy", "RequiredBy", "UpheldBy");
+            var isAtBoot = timer is null && installed.SelectMany(unit.Tokens).Any(target => !NonBootTarget().IsMatch(target));
             if (timer is null && !isAtBoot && installed.Count > 0)
             {
-                unit.Note(installed[0], "starts it when the machine sleeps, wakes up or shuts down, which pryvd does not do; it runs once when it is applied");
+                unit.AddNote(installed[0], "starts it when the machine sleeps, wakes up or shuts down, which pryvd does not do; it runs once when it is applied");
             }
 
             _component.Add("run", isAtBoot ? "each_boot" : "once");
             if (isAtBoot && (unit.Text("DefaultDependencies") is { } depends && !unit.IsTrue("DefaultDependencies")))
             {
-                unit.Note("DefaultDependencies", $"'{depends}' lets it run early during boot; as a component it runs once pryvd has started, with the network up and other services started");
+                unit.AddNote("DefaultDependencies", $"'{depends}' lets it run early during boot; as a component it runs once pryvd has started, with the network up and other services started");
             }
         }
         else if (!IsJob && policy != "always")
         {
-            unit.Note(unit.Text("Restart") is null ? "ExecStart" : "Restart", $"systemd {(policy == "no" ? "does not restart it when it exits" : "does not restart it after some exits")}, but pryvd always restarts it; 'run: once' leaves it stopped after exit code 0");
+            unit.AddNote(unit.Text("Restart") is null ? "ExecStart" : "Restart", $"systemd {(policy == "no" ? "does not restart it when it exits" : "does not restart it after some exits")}, but pryvd always restarts it; 'run: once' leaves it stopped after exit code 0");
         }
 
         if ((retries ?? delay) is not null)
         {
             _component.Group("restart", () =>
             {
-                _component.Amount("retries", retries);
+                _component.AddUnquoted("retries", retries);
                 _component.Add("first_delay", delay);
             });
         }
@@ -98,25 +98,25 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
 
     private void Limits()
     {
-        var (cpu, memory, tasks) = (unit.Amount(UnitAmounts.Cpu, "CPUQuota"), unit.Amount(Amounts.Size, "MemoryMax", "MemoryLimit"), unit.Amount(UnitAmounts.Tasks, "TasksMax"));
+        var (cpu, memory, tasks) = (unit.Amount(UnitQuantities.Cpu, "CPUQuota"), unit.Amount(ComposeUnits.Size, "MemoryMax", "MemoryLimit"), unit.Amount(UnitQuantities.Tasks, "TasksMax"));
         if ((cpu ?? memory ?? tasks) is not null)
         {
             _component.Group("limits", () =>
             {
-                _component.Amount("cpu", cpu);
-                _component.Amount("memory", memory);
-                _component.Amount("tasks", tasks);
+                _component.AddUnquoted("cpu", cpu);
+                _component.AddUnquoted("memory", memory);
+                _component.AddUnquoted("tasks", tasks);
             });
         }
     }
 
     /// <summary>Capabilities are not written for root, which has all of them.</summary>
-    private void Rights(string? user)
+    private void WriteCapabilities(string? user)
     {
-        var names = unit.Of("AmbientCapabilities").SelectMany(unit.Words).Select(Capabilities.Name).ToList();
+        var names = unit.Take("AmbientCapabilities").SelectMany(unit.Tokens).Select(Capabilities.Normalize).ToList();
         if (names.Exists(name => !Capabilities.All.Contains(name)))
         {
-            unit.Note("AmbientCapabilities", "could not be parsed; list the program's capabilities under 'capabilities'");
+            unit.AddNote("AmbientCapabilities", "could not be parsed; list the program's capabilities under 'capabilities'");
         }
         else if (user is not null && names.Count > 0)
         {
@@ -127,14 +127,14 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
     /// <summary>The grace period is always written, because systemd's default is longer than pryvd's.</summary>
     private void Stop()
     {
-        var signal = unit.Text("KillSignal") is { } given ? UnitSignals.Name(given) : null;
-        if (unit.Of(SystemdSettings.Stop) is [var only] && UnitSignals.IsKill(only.Value, out var sent))
+        var signal = unit.Text("KillSignal") is { } configured ? UnitSignals.Name(configured) : null;
+        if (unit.Take(SystemdSettings.Stop) is [var only] && UnitSignals.IsKill(only.Value, out var sent))
         {
             signal = sent ?? signal;
         }
         else if (IsJob)
         {
-            unit.NoteKept(SystemdSettings.Stop);
+            unit.MarkForAdvice(SystemdSettings.Stop);
         }
 
         _component.Group("stop", () =>
@@ -147,27 +147,27 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
     /// <summary>In systemd, 0 means no limit.</summary>
     private string Grace()
     {
-        var given = unit.Of("TimeoutStopSec", "TimeoutSec");
-        var time = unit.Text("TimeoutStopSec", "TimeoutSec") is "infinity" ? "0s" : unit.Amount(UnitAmounts.Time, "TimeoutStopSec", "TimeoutSec");
+        var configured = unit.Take("TimeoutStopSec", "TimeoutSec");
+        var time = unit.Text("TimeoutStopSec", "TimeoutSec") is "infinity" ? "0s" : unit.Amount(UnitQuantities.Time, "TimeoutStopSec", "TimeoutSec");
         if (time is null)
         {
-            return UsualGrace;
+            return DefaultGrace;
         }
 
-        if (time != "0s" && UnitAmounts.IsWithin(time, LongestGrace))
+        if (time != "0s" && UnitQuantities.IsAtMost(time, MaxGrace))
         {
             return time;
         }
 
-        unit.Note(given[^1], $"systemd gives it {(time == "0s" ? "unlimited time" : time)} to stop; pryvd kills it after {LongestGrace}");
-        return LongestGrace;
+        unit.AddNote(configured[^1], $"systemd gives it {(time == "0s" ? "unlimited time" : time)} to stop; pryvd kills it after {MaxGrace}");
+        return MaxGrace;
     }
 
     private void NoteTemplate(UnitUser user)
     {
         if (unit.Name.IsTemplate)
         {
-            unit.Note(user.NeedsInstance ? "User" : "ExecStart", $"the unit is a template; 'pryvd component import {unit.Name.Template("NAME")}' creates the component for one of its instances{(user.NeedsInstance ? ", which also determines the user" : ". In this component, 'count' sets the number of instances, and the instance number (from 0) replaces the name after the @")}");
+            unit.AddNote(user.NeedsInstance ? "User" : "ExecStart", $"the unit is a template; 'pryvd component import {unit.Name.Template("NAME")}' creates the component for one of its instances{(user.NeedsInstance ? ", which also determines the user" : ". In this component, 'count' sets the number of instances, and the instance number (from 0) replaces the name after the @")}");
         }
     }
 
@@ -175,24 +175,24 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
     /// Adds a note about the services that the unit requires. Basic system services are skipped, because they are up before pryvd
     /// starts.
     /// </summary>
-    private void NoteNeeds()
+    private void NoteDependencies()
     {
-        var needed = unit.Of("Requires", "BindsTo", "Requisite");
-        var others = needed.SelectMany(unit.Words).Where(other => other.EndsWith(".service", StringComparison.Ordinal) && !OfMachine().IsMatch(other)).Distinct().ToList();
+        var needed = unit.Take("Requires", "BindsTo", "Requisite");
+        var others = needed.SelectMany(unit.Tokens).Where(other => other.EndsWith(".service", StringComparison.Ordinal) && !SystemService().IsMatch(other)).Distinct().ToList();
         if (others.Count > 0)
         {
-            unit.Note(needed.First(setting => unit.Words(setting).Contains(others[0])), $"does not wait for {string.Join(", ", others)}; it is restarted if it fails without them, and 'constraints' can keep it on nodes that have them");
+            unit.AddNote(needed.First(setting => unit.Tokens(setting).Contains(others[0])), $"does not wait for {string.Join(", ", others)}; it is restarted if it fails without them, and 'constraints' can keep it on nodes that have them");
         }
 
         if (needed.FirstOrDefault(setting => setting.Value.Contains(".socket", StringComparison.Ordinal)) is { } socket)
         {
-            unit.Note(socket, UnitAdvice.For("Sockets")!);
+            unit.AddNote(socket, UnitAdvice.For("Sockets")!);
         }
     }
 
     [GeneratedRegex(@"^(sleep|suspend|hibernate|hybrid-sleep|suspend-then-hibernate|shutdown|reboot|poweroff|halt|kexec|umount|final)\.target\z", RegexOptions.CultureInvariant)]
-    private static partial Regex OtherTimes();
+    private static partial Regex NonBootTarget();
 
     [GeneratedRegex("^(systemd-|network|NetworkManager|syslog|rsyslog|dbus|local-fs|nss-|cloud-|chrony|ntp)", RegexOptions.CultureInvariant)]
-    private static partial Regex OfMachine();
+    private static partial Regex SystemService();
 }

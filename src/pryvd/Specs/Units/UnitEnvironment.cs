@@ -9,15 +9,15 @@ namespace Pryvd.Specs.Units;
 /// </summary>
 /// <param name="file">The imported file, used in notes.</param>
 /// <param name="secrets">Collects the secrets that are found.</param>
-/// <param name="around">Provides the files.</param>
-internal sealed class UnitEnvironment(string file, SealedValues secrets, ComposeSurroundings around)
+/// <param name="environment">Provides the files.</param>
+internal sealed class UnitEnvironment(string file, SecretExtractor secrets, ComposeEnvironment environment)
 {
     private static readonly (string Key, char Folder, string Variable)[] Folders =
         [("RuntimeDirectory", 't', "RUNTIME_DIRECTORY"), ("StateDirectory", 'S', "STATE_DIRECTORY"), ("CacheDirectory", 'C', "CACHE_DIRECTORY"), ("LogsDirectory", 'L', "LOGS_DIRECTORY"), ("ConfigurationDirectory", 'E', "CONFIGURATION_DIRECTORY")];
 
     /// <summary>Reads the variables of a unit.</summary>
     /// <param name="user">The user that the unit runs as; null if unknown.</param>
-    public UnitVariables Of(UnitSettings unit, UnitManager manager, Account? user)
+    public UnitVariables Read(UnitSettings unit, UnitManager manager, Account? user)
     {
         var own = new Dictionary<string, string>(StringComparer.Ordinal);
         if (user is not null)
@@ -29,65 +29,65 @@ internal sealed class UnitEnvironment(string file, SealedValues secrets, Compose
             }
         }
 
-        if (manager.Person is not null)
+        if (manager.Owner is not null)
         {
             own["XDG_RUNTIME_DIR"] = manager.RuntimeFolder;
             own["DBUS_SESSION_BUS_ADDRESS"] = $"unix:path={manager.RuntimeFolder}/bus";
         }
 
-        foreach (var setting in unit.Of("Environment"))
+        foreach (var setting in unit.Take("Environment"))
         {
-            unit.Words(setting).ToList().ForEach(word => Assign(unit, setting, word, own));
+            unit.Tokens(setting).ToList().ForEach(assignment => Assign(unit, setting, assignment, own));
         }
 
-        unit.Of("EnvironmentFile").ToList().ForEach(setting => Add(unit, setting, own));
-        foreach (var unset in unit.Of("UnsetEnvironment").SelectMany(unit.Words))
+        unit.Take("EnvironmentFile").ToList().ForEach(setting => Add(unit, setting, own));
+        foreach (var unset in unit.Take("UnsetEnvironment").SelectMany(unit.Tokens))
         {
             own.Remove(own.Where(variable => unset == variable.Key || unset == $"{variable.Key}={variable.Value}").Select(variable => variable.Key).FirstOrDefault() ?? "");
         }
 
-        return new UnitVariables(own, Given(unit, manager, user), advice => unit.Note("ExecStart", advice));
+        return new UnitVariables(own, SystemdVariables(unit, manager, user), advice => unit.AddNote("ExecStart", advice));
     }
 
-    private static Dictionary<string, string> Given(UnitSettings unit, UnitManager manager, Account? user)
+    private static Dictionary<string, string> SystemdVariables(UnitSettings unit, UnitManager manager, Account? user)
     {
-        var given = Folders.ToDictionary(
-            folder => folder.Variable, folder => string.Join(':', unit.Of(folder.Key).SelectMany(unit.Words).Select(name => $"{manager.FolderOf(folder.Folder)}/{name.Split(':')[0]}")), StringComparer.Ordinal);
-        given["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+        var provided = Folders.ToDictionary(
+            folder => folder.Variable, folder => string.Join(':', unit.Take(folder.Key).SelectMany(unit.Tokens).Select(name => $"{manager.FolderOf(folder.Folder)}/{name.Split(':')[0]}")), StringComparer.Ordinal);
+        provided["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
         if (user is not null)
         {
-            (given["USER"], given["LOGNAME"], given["SHELL"]) = (user.Name, user.Name, user.Shell);
+            (provided["USER"], provided["LOGNAME"], provided["SHELL"]) = (user.Name, user.Name, user.Shell);
         }
 
-        return given.Where(variable => variable.Value.Length > 0).ToDictionary(StringComparer.Ordinal);
+        return provided.Where(variable => variable.Value.Length > 0).ToDictionary(StringComparer.Ordinal);
     }
 
-    private static void Assign(UnitSettings unit, UnitSetting setting, string word, Dictionary<string, string> own)
+    private static void Assign(UnitSettings unit, UnitSetting setting, string assignment, Dictionary<string, string> own)
     {
-        var sign = word.IndexOf('=', StringComparison.Ordinal);
-        if (sign > 0 && SpecRules.IsVariableName(word[..sign]))
+        var sign = assignment.IndexOf('=', StringComparison.Ordinal);
+        if (sign > 0 && SpecRules.IsVariableName(assignment[..sign]))
         {
-            own[word[..sign]] = word[(sign + 1)..];
+            own[assignment[..sign]] = assignment[(sign + 1)..];
         }
         else
         {
-            unit.Note(setting, $"'{Model.Clip.To(sign < 0 ? word : word[..sign], 64)}' is not a valid assignment; systemd ignores it, and so does the import");
+            unit.AddNote(setting, $"'{Model.Clip.To(sign < 0 ? assignment : assignment[..sign], 64)}' is not a valid assignment; systemd ignores it, and so does the import");
         }
     }
 
     /// <summary>Adds the variables of an EnvironmentFile setting. The path may be a pattern that matches several files.</summary>
     private void Add(UnitSettings unit, UnitSetting setting, Dictionary<string, string> own)
     {
-        var path = unit.Filled(setting, setting.Value).TrimStart('-');
-        var texts = (path.AsSpan().IndexOfAny("*?[") < 0 ? [path] : around.Matching(path)).Select(found => (Path: found, Text: around.File(found))).Where(found => found.Text is not null).ToList();
-        if (texts.Count == 0 && !setting.Value.StartsWith('-'))
+        var path = unit.Expand(setting, setting.Value).TrimStart('-');
+        var files = (path.AsSpan().IndexOfAny("*?[") < 0 ? [path] : environment.Glob(path)).Select(found => (Path: found, Text: environment.File(found))).Where(found => found.Text is not null).ToList();
+        if (files.Count == 0 && !setting.Value.StartsWith('-'))
         {
-            unit.Note(setting, $"{Model.Clip.To(path, 128)} cannot be read, so its variables are missing; run the import on the machine that has it");
+            unit.AddNote(setting, $"{Model.Clip.To(path, 128)} cannot be read, so its variables are missing; run the import on the machine that has it");
         }
 
-        foreach (var (found, text) in texts)
+        foreach (var (found, text) in files)
         {
-            foreach (var line in VariableFile.Read(text!))
+            foreach (var line in SystemdEnvironmentFile.Read(text!))
             {
                 Add(unit, setting, found, line, own);
             }
@@ -98,11 +98,11 @@ internal sealed class UnitEnvironment(string file, SealedValues secrets, Compose
     {
         if (!SpecRules.IsVariableName(line.Name))
         {
-            unit.Note(setting, $"'{Model.Clip.To(line.Name, 64)}' in line {line.Line} of {path} is not a valid variable name; systemd ignores it, and so does the import");
+            unit.AddNote(setting, $"'{Model.Clip.To(line.Name, 64)}' in line {line.Line} of {path} is not a valid variable name; systemd ignores it, and so does the import");
             return;
         }
 
         own[line.Name] = secrets.Seal(line.Name, line.Value, null);
-        secrets.Tell(own[line.Name], (secret, advice) => unit.Note(setting with { Key = secret }, advice), $"{SealedValues.Command(file)} sets it for this component");
+        secrets.AddNotes(own[line.Name], (secret, advice) => unit.AddNote(setting with { Key = secret }, advice), $"{SecretExtractor.Command(file)} sets it for this component");
     }
 }

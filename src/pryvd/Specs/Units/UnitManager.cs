@@ -6,30 +6,30 @@ namespace Pryvd.Specs.Units;
 /// The systemd instance that runs a unit: the system manager, or a user manager whose units have that user's permissions and
 /// folders.
 /// </summary>
-/// <param name="person">The user of a user manager; null for the system manager.</param>
-internal sealed class UnitManager(Account? person, Accounts accounts)
+/// <param name="owner">The user of a user manager; null for the system manager.</param>
+internal sealed class UnitManager(Account? owner, Accounts accounts)
 {
     private static readonly Account RootUser = new(Accounts.Root, "0", "0", "/root", "/bin/sh");
 
     /// <summary>Determines the manager from the location of the unit file.</summary>
     /// <param name="path">Absolute path of the unit file, as far as it is known.</param>
-    /// <param name="around">Identifies the importing user, who is taken as the owner of user units installed for all
+    /// <param name="environment">Identifies the importing user, who is taken as the owner of user units installed for all
     /// users.</param>
-    public static UnitManager Of(string path, Accounts accounts, ComposeSurroundings around) =>
-        new(path.Contains("/systemd/user/", StringComparison.Ordinal) ? accounts.OwnerOf(path) ?? accounts.Find(around.Variable("USER") ?? Accounts.Root) ?? RootUser : null, accounts);
+    public static UnitManager ForPath(string path, Accounts accounts, ComposeEnvironment environment) =>
+        new(path.Contains("/systemd/user/", StringComparison.Ordinal) ? accounts.OwnerOf(path) ?? accounts.Find(environment.Variable("USER") ?? Accounts.Root) ?? RootUser : null, accounts);
 
     /// <summary>The user of a user manager; null for the system manager.</summary>
-    public Account? Person => person;
+    public Account? Owner => owner;
 
-    public Account User => person ?? RootUser;
+    public Account User => owner ?? RootUser;
 
-    public string Group => person is null ? Accounts.Root : accounts.GroupOf(person);
+    public string Group => owner is null ? Accounts.Root : accounts.GroupOf(owner);
 
     /// <summary>The runtime directory, where programs find the user's bus and sockets.</summary>
-    public string RuntimeFolder => person is null ? "/run" : $"/run/user/{person.Number}";
+    public string RuntimeFolder => owner is null ? "/run" : $"/run/user/{owner.Uid}";
 
     /// <summary>Returns the folder for a % specifier, or null if it is not a folder specifier.</summary>
-    public string? FolderOf(char letter) => (letter, person) switch
+    public string? FolderOf(char specifier) => (specifier, owner) switch
     {
         ('t', _) => RuntimeFolder,
         ('T', _) => "/tmp",

@@ -8,23 +8,23 @@ namespace Pryvd.Specs.Units;
 /// The name of a unit, such as <c>app@blue.service</c>. Also expands the % specifiers in its settings (systemd.unit(5),
 /// Specifiers).
 /// </summary>
-internal sealed partial class UnitName(string unit, UnitManager manager, ComposeSurroundings around)
+internal sealed partial class UnitName(string unit, UnitManager manager, ComposeEnvironment environment)
 {
-    private readonly string _whole = Paths.Stem(unit);
+    private readonly string _stem = Paths.Stem(unit);
 
     /// <summary>
     /// The component name, which cannot contain @. A template gets a suffix, so that <c>app@.service</c> does not collide with
     /// <c>app.service</c>.
     /// </summary>
-    public string Component => Foreign().Replace(IsTemplate ? $"{_whole}instances" : _whole, "-").Trim('-', '.', '_');
+    public string Component => InvalidCharacters().Replace(IsTemplate ? $"{_stem}instances" : _stem, "-").Trim('-', '.', '_');
 
     /// <summary>Whether the unit is a template, with nothing after the @.</summary>
-    public bool IsTemplate => _whole.EndsWith('@');
+    public bool IsTemplate => _stem.EndsWith('@');
 
     /// <summary>Returns the unit name of one instance of this template.</summary>
     public string Template(string instance) => unit.Replace("@.", $"@{instance}.", StringComparison.Ordinal);
 
-    private string Prefix => _whole.Split('@')[0];
+    private string Prefix => _stem.Split('@')[0];
 
     /// <summary>
     /// The instance name. For a template, this is a placeholder for the instance number, which only the node knows.
@@ -35,37 +35,37 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
         {
             if (IsTemplate)
             {
-                return Texts.Variable(InstanceVariables.Ordinal);
+                return ComposeInterpolator.Variable(InstanceVariables.Ordinal);
             }
 
-            return _whole.Contains('@', StringComparison.Ordinal) ? _whole[(_whole.IndexOf('@', StringComparison.Ordinal) + 1)..] : "";
+            return _stem.Contains('@', StringComparison.Ordinal) ? _stem[(_stem.IndexOf('@', StringComparison.Ordinal) + 1)..] : "";
         }
     }
 
     /// <summary>Expands the specifiers in a text. Unknown ones are left unchanged.</summary>
     /// <param name="text">One word of a setting.</param>
     /// <param name="file">The file that contains the setting.</param>
-    public string Fill(string text, string file, Action<string> note) => Specifier().Replace(text, match => match.Value[1] switch
+    public string Fill(string text, string file, Action<string> addNote) => Specifier().Replace(text, match => match.Value[1] switch
     {
         '%' => "%",
-        'd' => Unknown(match.Value, note),
+        'd' => WithCredentialsNote(match.Value, addNote),
         'y' => file,
         'Y' => file[..Math.Max(0, file.LastIndexOf('/'))],
-        'H' => HostName(MachineFacts.HostName(around)),
-        'l' => HostName(MachineFacts.HostName(around).Split('.')[0]),
-        var letter when MachineFacts.IsOfOneStart(letter) => OfOneStart(match.Value, MachineFacts.Of(letter, around)!, note),
-        var letter => OfUnit(letter) ?? OfUser(letter) ?? manager.FolderOf(letter) ?? MachineFacts.Of(letter, around) ?? match.Value,
+        'H' => HostName(MachineInfo.HostName(environment)),
+        'l' => HostName(MachineInfo.HostName(environment).Split('.')[0]),
+        var code when MachineInfo.MayChangeOnReboot(code) => WithRebootNote(match.Value, MachineInfo.ResolveSpecifier(code, environment)!, addNote),
+        var code => ResolveUnitSpecifier(code) ?? ResolveUserSpecifier(code) ?? manager.FolderOf(code) ?? MachineInfo.ResolveSpecifier(code, environment) ?? match.Value,
     });
 
     /// <summary>Expands the specifiers in a text that systemd will parse again, so % is escaped as %%.</summary>
-    public string FillForUnit(string text, string file, Action<string> note) => Specifier().Replace(text, match => match.Value == "%%" ? match.Value : Fill(match.Value, file, note).Replace("%", "%%", StringComparison.Ordinal));
+    public string FillForUnit(string text, string file, Action<string> addNote) => Specifier().Replace(text, match => match.Value == "%%" ? match.Value : Fill(match.Value, file, addNote).Replace("%", "%%", StringComparison.Ordinal));
 
-    private string? OfUnit(char letter) => letter switch
+    private string? ResolveUnitSpecifier(char code) => code switch
     {
         'i' => Instance,
         'I' => Unescaped(Instance),
         'n' => unit,
-        'N' => _whole,
+        'N' => _stem,
         'p' => Prefix,
         'P' => Unescaped(Prefix),
         'j' => LastOf(Prefix),
@@ -74,12 +74,12 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
         _ => null,
     };
 
-    private string? OfUser(char letter) => letter switch
+    private string? ResolveUserSpecifier(char code) => code switch
     {
         'u' => manager.User.Name,
-        'U' => manager.User.Number,
+        'U' => manager.User.Uid,
         'g' => manager.Group,
-        'G' => manager.User.Group,
+        'G' => manager.User.Gid,
         'h' => manager.User.Home,
         's' => manager.User.Shell,
         _ => null,
@@ -88,17 +88,17 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
     /// <summary>
     /// Uses the node name variable if the host name equals the node name, so that the value stays correct on other nodes.
     /// </summary>
-    private string HostName(string name) => name.Length == 0 || name == ThisMachine.NodeName(around) ? Texts.Variable(InstanceVariables.Node) : name;
+    private string HostName(string name) => name.Length == 0 || name == LocalNodeConstraint.NodeName(environment) ? ComposeInterpolator.Variable(InstanceVariables.Node) : name;
 
-    private static string OfOneStart(string specifier, string value, Action<string> note)
+    private static string WithRebootNote(string specifier, string value, Action<string> addNote)
     {
-        note($"{specifier} was replaced with its current value on this machine, '{value}'; in a unit it could change after a reboot");
+        addNote($"{specifier} was replaced with its current value on this machine, '{value}'; in a unit it could change after a reboot");
         return value;
     }
 
-    private static string Unknown(string specifier, Action<string> note)
+    private static string WithCredentialsNote(string specifier, Action<string> addNote)
     {
-        note($"{specifier} is the unit's credentials folder, which components do not have; store the credentials as cluster secrets, with 'pryvd var set --secret NAME=@FILE'");
+        addNote($"{specifier} is the unit's credentials folder, which components do not have; store the credentials as cluster secrets, with 'pryvd var set --secret NAME=@FILE'");
         return specifier;
     }
 
@@ -114,5 +114,5 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
     private static partial Regex Escape();
 
     [GeneratedRegex("[^A-Za-z0-9._-]+", RegexOptions.CultureInvariant)]
-    private static partial Regex Foreign();
+    private static partial Regex InvalidCharacters();
 }

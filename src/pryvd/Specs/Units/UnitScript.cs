@@ -11,7 +11,7 @@ internal sealed class UnitScript(UnitSettings unit, bool isJob, UnitVariables va
     /// <param name="user">The user that the unit runs as; null for root.</param>
     public IReadOnlyList<string> Command(string? user)
     {
-        var main = Programs(Start, user);
+        var main = CommandsOf(Start, user);
         if (main.Count == 0)
         {
             return [];
@@ -21,24 +21,24 @@ internal sealed class UnitScript(UnitSettings unit, bool isJob, UnitVariables va
         {
             if (main.Count > 1)
             {
-                unit.Note(Start, "a service can have only one, so systemd rejects this unit; the component uses the last one");
+                unit.AddNote(Start, "a service can have only one, so systemd rejects this unit; the component uses the last one");
             }
 
-            return main[^1].Plain(variables);
+            return main[^1].ToArguments(variables);
         }
 
-        var all = Programs("ExecStartPre", user).Concat(main).Concat(Programs("ExecStartPost", user)).ToList();
-        return all is [{ MayFail: false } only] ? only.Plain(variables) : ["/bin/sh", "-c", string.Join('\n', all.Select(program => program.Step(variables)).Prepend("set -e"))];
+        var all = CommandsOf("ExecStartPre", user).Concat(main).Concat(CommandsOf("ExecStartPost", user)).ToList();
+        return all is [{ MayFail: false } only] ? only.ToArguments(variables) : ["/bin/sh", "-c", string.Join('\n', all.Select(command => command.ToScriptStep(variables)).Prepend("set -e"))];
     }
 
-    private IReadOnlyList<UnitProgram> Programs(string key, string? user)
+    private IReadOnlyList<ExecCommand> CommandsOf(string key, string? user)
     {
-        var programs = unit.Of(key).Select(setting => (Setting: setting, Programs: UnitProgram.Of(unit, setting).ToList())).ToList();
-        if (user is not null && programs.Find(item => item.Programs.Exists(program => program.IsPrivileged)).Setting is { } privileged)
+        var commands = unit.Take(key).Select(setting => (Setting: setting, Programs: ExecCommand.Parse(unit, setting).ToList())).ToList();
+        if (user is not null && commands.Find(item => item.Programs.Exists(command => command.IsPrivileged)).Setting is { } privileged)
         {
-            unit.Note(privileged, $"ran as root under systemd, but runs as '{user}' in pryvd; run it manually once on each node, or make it a separate component");
+            unit.AddNote(privileged, $"ran as root under systemd, but runs as '{user}' in pryvd; run it manually once on each node, or make it a separate component");
         }
 
-        return [.. programs.SelectMany(item => item.Programs)];
+        return [.. commands.SelectMany(item => item.Programs)];
     }
 }

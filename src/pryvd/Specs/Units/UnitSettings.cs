@@ -5,49 +5,49 @@ namespace Pryvd.Specs.Units;
 /// <summary>The settings of one unit. Tracks which keys the import uses, so that the unused ones can get a note.</summary>
 /// <param name="all">The settings in file order.</param>
 /// <param name="name">The unit name, which expands the % specifiers.</param>
-internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name, Notes notes)
+internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name, ImportNotes notes)
 {
     private readonly HashSet<string> _taken = new(StringComparer.Ordinal);
 
     public UnitName Name => name;
 
     /// <summary>Marks a key as used and returns all of its values, unexpanded. An empty value clears the earlier ones.</summary>
-    public IReadOnlyList<UnitSetting> Of(string key) => Of([key]);
+    public IReadOnlyList<UnitSetting> Take(string key) => Take([key]);
 
     /// <summary>Marks several synonymous keys as used and returns all of their values.</summary>
-    public IReadOnlyList<UnitSetting> Of(params string[] keys)
+    public IReadOnlyList<UnitSetting> Take(params string[] keys)
     {
         _taken.UnionWith(keys);
-        var given = all.Where(setting => keys.Contains(setting.Key)).ToList();
-        return [.. given.Skip(given.FindLastIndex(setting => setting.Value.Length == 0) + 1)];
+        var matching = all.Where(setting => keys.Contains(setting.Key)).ToList();
+        return [.. matching.Skip(matching.FindLastIndex(setting => setting.Value.Length == 0) + 1)];
     }
 
     /// <summary>The keys in file order.</summary>
     public IReadOnlyList<string> Names => [.. all.Select(setting => setting.Key).Distinct()];
 
     /// <summary>Returns the last value of these keys with specifiers expanded, or null if there is none.</summary>
-    public string? Text(params string[] keys) => Of(keys) is [.., var last] ? Filled(last, last.Value) : null;
+    public string? Text(params string[] keys) => Take(keys) is [.., var last] ? Expand(last, last.Value) : null;
 
     public bool IsTrue(string key) => Text(key)?.ToLowerInvariant() is "yes" or "y" or "true" or "t" or "on" or "1";
 
-    public string Filled(UnitSetting setting, string text) => name.Fill(text, setting.File, advice => Note(setting, advice));
+    public string Expand(UnitSetting setting, string text) => name.Fill(text, setting.File, advice => AddNote(setting, advice));
 
     /// <summary>Expands a setting so that systemd can parse it again in a unit with another name.</summary>
-    public string Again(UnitSetting setting) => name.FillForUnit(setting.Value, setting.File, advice => Note(setting, advice));
+    public string ExpandForUnit(UnitSetting setting) => name.FillForUnit(setting.Value, setting.File, advice => AddNote(setting, advice));
 
     /// <summary>Splits a setting into words. Specifiers are expanded after splitting, so they cannot add words.</summary>
-    public IReadOnlyList<string> Words(UnitSetting setting)
+    public IReadOnlyList<string> Tokens(UnitSetting setting)
     {
-        var (words, isWhole) = UnitWords.Split(setting.Value);
-        if (!isWhole)
+        var (tokens, isComplete) = UnitTokenizer.Split(setting.Value);
+        if (!isComplete)
         {
-            NoteOpenQuote(setting);
+            NoteUnclosedQuote(setting);
         }
 
-        return [.. words.Select(word => Filled(setting, word))];
+        return [.. tokens.Select(token => Expand(setting, token))];
     }
 
-    public void NoteOpenQuote(UnitSetting setting) => Note(setting, "has an unclosed quote; systemd ignores the rest of the line, and so does the import");
+    public void NoteUnclosedQuote(UnitSetting setting) => AddNote(setting, "has an unclosed quote; systemd ignores the rest of the line, and so does the import");
 
     /// <summary>Reads a quantity. An invalid one is skipped with a note, and <c>infinity</c> yields null.</summary>
     /// <param name="read">Converts the text; returns null if it is invalid.</param>
@@ -62,36 +62,36 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
         var amount = read(text);
         if (amount is null)
         {
-            Note(Of(keys)[^1], $"'{Model.Clip.To(text, 64)}' has no equivalent in pryvd, and was left out");
+            AddNote(Take(keys)[^1], $"'{Model.Clip.To(text, 64)}' has no equivalent in pryvd, and was left out");
         }
 
         return amount;
     }
 
-    public void Note(string key, string advice)
+    public void AddNote(string key, string advice)
     {
         if (all.LastOrDefault(setting => setting.Key == key) is { } at)
         {
-            Note(at, advice);
+            AddNote(at, advice);
         }
     }
 
     /// <summary>Adds a note about a whole section, at its first line.</summary>
-    public void NoteSection(string section, string advice) => Note(all.First(setting => setting.Section == section) with { Key = section }, advice);
+    public void NoteSection(string section, string advice) => AddNote(all.First(setting => setting.Section == section) with { Key = section }, advice);
 
-    public void Note(UnitSetting at, string advice) => notes.Add(new ImportNote(at.File, at.Line, at.Key, advice));
+    public void AddNote(UnitSetting at, string advice) => notes.Add(new ImportNote(at.File, at.Line, at.Key, advice));
 
     /// <summary>
     /// Marks imported keys as unused again, so that they get the standard advice on how their behaviour differs.
     /// </summary>
-    public void NoteKept(params string[] keys) => _taken.ExceptWith(keys);
+    public void MarkForAdvice(params string[] keys) => _taken.ExceptWith(keys);
 
     /// <summary>Adds notes for all unused keys. Keys with the same advice share one note.</summary>
-    public void NoteRest()
+    public void NoteUnusedKeys()
     {
-        var left = all.Where(setting => !_taken.Contains(setting.Key) && !setting.Section.StartsWith("X-", StringComparison.Ordinal) && !setting.Key.StartsWith("X-", StringComparison.Ordinal) && setting.Value.Length > 0)
+        var unused = all.Where(setting => !_taken.Contains(setting.Key) && !setting.Section.StartsWith("X-", StringComparison.Ordinal) && !setting.Key.StartsWith("X-", StringComparison.Ordinal) && setting.Value.Length > 0)
             .Select(setting => (Setting: setting, Advice: UnitAdvice.For(setting.Key))).Where(item => item.Advice is not null);
-        foreach (var same in left.GroupBy(item => (item.Setting.File, item.Advice)))
+        foreach (var same in unused.GroupBy(item => (item.Setting.File, item.Advice)))
         {
             notes.Add(new ImportNote(same.Key.File, same.First().Setting.Line, string.Join(", ", same.Select(item => item.Setting.Key).Distinct()), same.Key.Advice!));
         }

@@ -11,13 +11,13 @@ internal sealed class UnitTimer(UnitSettings timer, string zone)
 
     /// <summary>Writes the schedule.</summary>
     /// <returns>False if cron cannot express the timer.</returns>
-    public bool Write(ComponentText component)
+    public bool Write(ComponentFileWriter component)
     {
-        var given = timer.Of(Calendar).Select(setting => (Setting: setting, Time: CalendarTime.Read(setting.Value))).ToList();
-        var (at, named) = given.Count > 0 && given.TrueForAll(item => item.Time is not null) && given.DistinctBy(item => item.Time!.Value.Zone).Count() == 1
-            ? (CalendarTime.Joined([.. given.Select(item => item.Time!.Value.At)]), given[0].Time!.Value.Zone) : (Pause(), "");
-        timer.Of("Unit");
-        timer.NoteRest();
+        var calendars = timer.Take(Calendar).Select(setting => (Setting: setting, Time: CalendarTime.Read(setting.Value))).ToList();
+        var (at, named) = calendars.Count > 0 && calendars.TrueForAll(item => item.Time is not null) && calendars.DistinctBy(item => item.Time!.Value.Zone).Count() == 1
+            ? (CalendarTime.Merge([.. calendars.Select(item => item.Time!.Value.At)]), calendars[0].Time!.Value.Zone) : (IntervalSchedule(), "");
+        timer.Take("Unit");
+        timer.NoteUnusedKeys();
         if (at is null)
         {
             component.Add("count", 0, "it has no 'schedule' yet");
@@ -30,7 +30,7 @@ internal sealed class UnitTimer(UnitSettings timer, string zone)
     }
 
     /// <summary>Writes a schedule. The zone is omitted for UTC.</summary>
-    public static void Write(ComponentText component, string at, string zone)
+    public static void Write(ComponentFileWriter component, string at, string zone)
     {
         if (zone is "" or "UTC" or "Etc/UTC")
         {
@@ -42,13 +42,13 @@ internal sealed class UnitTimer(UnitSettings timer, string zone)
         }
     }
 
-    private string? Pause()
+    private string? IntervalSchedule()
     {
-        if (timer.Of(Calendar).Count > 0)
+        if (timer.Take(Calendar).Count > 0)
         {
             return null;
         }
 
-        return timer.Text("OnUnitActiveSec", "OnUnitInactiveSec") is { } pause ? CalendarTime.Every(pause) : null;
+        return timer.Text("OnUnitActiveSec", "OnUnitInactiveSec") is { } interval ? CalendarTime.Every(interval) : null;
     }
 }

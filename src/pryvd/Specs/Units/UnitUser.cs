@@ -7,13 +7,13 @@ internal sealed class UnitUser
 {
     public UnitUser(UnitSettings unit, UnitManager manager, Accounts accounts)
     {
-        var given = manager.Person?.Name ?? unit.Text("User");
-        NeedsInstance = given?.Contains(Texts.Variable("")[..1], StringComparison.Ordinal) == true;
-        IsMade = unit.IsTrue("DynamicUser") && manager.Person is null;
-        Name = given is null or "" or Accounts.Root or "0" || NeedsInstance || IsMade ? null : given;
-        if (IsMade)
+        var configured = manager.Owner?.Name ?? unit.Text("User");
+        NeedsInstance = configured?.Contains(ComposeInterpolator.Variable("")[..1], StringComparison.Ordinal) == true;
+        IsDynamic = unit.IsTrue("DynamicUser") && manager.Owner is null;
+        Name = configured is null or "" or Accounts.Root or "0" || NeedsInstance || IsDynamic ? null : configured;
+        if (IsDynamic)
         {
-            Account = new Account(given ?? unit.Name.Component, "", "", "/", "/usr/sbin/nologin");
+            Account = new Account(configured ?? unit.Name.Component, "", "", "/", "/usr/sbin/nologin");
         }
         else if (!NeedsInstance)
         {
@@ -33,7 +33,7 @@ internal sealed class UnitUser
     public string Group { get; }
 
     /// <summary>Whether systemd allocates a temporary user while the unit runs (DynamicUser).</summary>
-    public bool IsMade { get; }
+    public bool IsDynamic { get; }
 
     /// <summary>Whether the user depends on the instance name, as in <c>User=%i</c>.</summary>
     public bool NeedsInstance { get; }

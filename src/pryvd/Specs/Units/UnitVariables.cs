@@ -5,8 +5,8 @@ namespace Pryvd.Specs.Units;
 
 /// <summary>The variables that the commands of a unit may reference.</summary>
 /// <param name="own">The variables set by the unit and its files, which become the component's environment.</param>
-/// <param name="given">The variables that systemd adds.</param>
-internal sealed class UnitVariables(IReadOnlyDictionary<string, string> own, IReadOnlyDictionary<string, string> given, Action<string> note)
+/// <param name="provided">The variables that systemd adds.</param>
+internal sealed class UnitVariables(IReadOnlyDictionary<string, string> own, IReadOnlyDictionary<string, string> provided, Action<string> addNote)
 {
     private readonly HashSet<string> _split = new(StringComparer.Ordinal);
 
@@ -17,26 +17,26 @@ internal sealed class UnitVariables(IReadOnlyDictionary<string, string> own, IRe
     /// </summary>
     public bool IsSplit(string name) => _split.Contains(name);
 
-    public bool HasSecret(string name) => own.GetValueOrDefault(name)?.Contains(Texts.Variable(ClusterVariables.Prefix)[..^1], StringComparison.Ordinal) == true;
+    public bool HasSecret(string name) => own.GetValueOrDefault(name)?.Contains(ComposeInterpolator.Variable(ClusterVariables.Prefix)[..^1], StringComparison.Ordinal) == true;
 
     /// <summary>Returns the replacement for <c>${NAME}</c>.</summary>
-    public string Of(string name) => own.ContainsKey(name) ? Texts.Variable(name) : given.GetValueOrDefault(name, "");
+    public string Expand(string name) => own.ContainsKey(name) ? ComposeInterpolator.Variable(name) : provided.GetValueOrDefault(name, "");
 
     /// <summary>Returns the arguments that replace a standalone <c>$NAME</c>.</summary>
-    public IReadOnlyList<string> WordsOf(string name)
+    public IReadOnlyList<string> ExpandToArguments(string name)
     {
         if (!own.TryGetValue(name, out var value))
         {
-            return UnitWords.OfValue(given.GetValueOrDefault(name) ?? "");
+            return UnitTokenizer.SplitVariableValue(provided.GetValueOrDefault(name) ?? "");
         }
 
-        if (Texts.IsVariable(value))
+        if (ComposeInterpolator.IsVariable(value))
         {
-            note($"${name} is a secret, so it is passed as one argument; if it contains several, write them into 'command', using cluster variables");
-            return [Texts.Variable(name)];
+            addNote($"${name} is a secret, so it is passed as one argument; if it contains several, write them into 'command', using cluster variables");
+            return [ComposeInterpolator.Variable(name)];
         }
 
         _split.Add(name);
-        return UnitWords.OfValue(value);
+        return UnitTokenizer.SplitVariableValue(value);
     }
 }

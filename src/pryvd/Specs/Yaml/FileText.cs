@@ -13,7 +13,7 @@ internal static class FileText
     private static readonly UnicodeEncoding Utf16BigEndian = new(bigEndian: true, byteOrderMark: true, throwOnInvalidBytes: true);
 
     /// <summary>Returns the text, or null and an error message to print after the file name.</summary>
-    public static (string? Text, string Problem) Of(ReadOnlySpan<byte> bytes)
+    public static (string? Text, string Problem) Decode(ReadOnlySpan<byte> bytes)
     {
         var encoding = EncodingOf(bytes);
         try

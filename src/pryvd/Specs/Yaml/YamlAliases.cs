@@ -27,8 +27,8 @@ internal sealed class YamlAliases
     private readonly Dictionary<string, (YamlNode Node, int Values)> _anchors = new(StringComparer.Ordinal);
 
     /// <summary>Registers an anchor, replacing an earlier one with the same name.</summary>
-    /// <param name="values">The number of nodes below the anchored node.</param>
-    public void Keep(string anchor, YamlNode node, int values) => _anchors[anchor] = (node, values);
+    /// <param name="nodeCount">The number of nodes below the anchored node.</param>
+    public void Add(string anchor, YamlNode node, int nodeCount) => _anchors[anchor] = (node, nodeCount);
 
     public (YamlNode Node, int Values)? Find(string anchor) => _anchors.TryGetValue(anchor, out var found) ? found : null;
 

@@ -17,7 +17,7 @@ internal sealed class YamlParser(string text) : IParser
 
     private int _depth;
 
-    private bool _isOver;
+    private bool _isAtEnd;
 
     public ParsingEvent? Current => _parser.Current;
 
@@ -26,7 +26,7 @@ internal sealed class YamlParser(string text) : IParser
         var at = Current?.End ?? Mark.Empty;
         if (Move())
         {
-            RefuseBlanks(Current as Scalar);
+            RejectSpecialSpaces(Current as Scalar);
             _depth += Current!.NestingIncrease;
             if (_depth > MaxDepth)
             {
@@ -37,7 +37,7 @@ internal sealed class YamlParser(string text) : IParser
         }
 
         // The end is reported only once. A caller that reads past it expected more content.
-        _isOver = _isOver ? throw new YamlException(at, at, "the text ends too early") : true;
+        _isAtEnd = _isAtEnd ? throw new YamlException(at, at, "the text ends too early") : true;
         return false;
     }
 
@@ -49,12 +49,12 @@ internal sealed class YamlParser(string text) : IParser
         }
         catch (YamlException e)
         {
-            throw Named(e.Start, isTab: e.Message.Contains("tab", StringComparison.Ordinal)) ?? new YamlException(e.Start, e.End, Reason(e));
+            throw FindWhitespaceError(e.Start, isTab: e.Message.Contains("tab", StringComparison.Ordinal)) ?? new YamlException(e.Start, e.End, Reason(e));
         }
         catch (Exception e) when (IsFault(e))
         {
             var at = Current?.Start ?? Mark.Empty;
-            throw Named(at, isTab: false) ?? new YamlException(at, at, e.Message);
+            throw FindWhitespaceError(at, isTab: false) ?? new YamlException(at, at, e.Message);
         }
     }
 
@@ -73,7 +73,7 @@ internal sealed class YamlParser(string text) : IParser
     /// <summary>
     /// YAML treats a no-break space as an ordinary character, so it would silently become part of the adjacent key or value.
     /// </summary>
-    private static void RefuseBlanks(Scalar? scalar)
+    private static void RejectSpecialSpaces(Scalar? scalar)
     {
         if (scalar is not { Style: ScalarStyle.Plain, Value.Length: > 0 } || scalar.Start.Line != scalar.End.Line)
         {
@@ -83,7 +83,7 @@ internal sealed class YamlParser(string text) : IParser
         var at = Enumerable.Range(0, scalar.Value.Length).FirstOrDefault(at => IsMisplaced(scalar.Value, at), -1);
         if (at >= 0)
         {
-            throw Blank(scalar.Value[at], scalar.Start.Line, scalar.Start.Column + at);
+            throw WhitespaceError(scalar.Value[at], scalar.Start.Line, scalar.Start.Column + at);
         }
     }
 
@@ -98,15 +98,15 @@ internal sealed class YamlParser(string text) : IParser
     /// spaces.
     /// </summary>
     /// <param name="isTab">Whether the cause is known to be a tab. The error position is then that of the enclosing map.</param>
-    private YamlException? Named(Mark fault, bool isTab)
+    private YamlException? FindWhitespaceError(Mark fault, bool isTab)
     {
         var lines = Lines().Select((line, at) => (Text: line, Number: at + 1L)).SkipWhile(line => line.Number < fault.Line - 1);
         var near = lines.Take(3).ToList();
         foreach (var line in near.Where(line => line.Number >= fault.Line).Concat(near.Where(line => line.Number < fault.Line)).Concat(isTab ? lines.Where(line => line.Number > fault.Line) : []))
         {
-            if (BlankIn(line.Text.TrimEnd()) is >= 0 and var column)
+            if (FindBadWhitespace(line.Text.TrimEnd()) is >= 0 and var column)
             {
-                return Blank(line.Text[column], line.Number, column + 1);
+                return WhitespaceError(line.Text[column], line.Number, column + 1);
             }
         }
 
@@ -123,14 +123,14 @@ internal sealed class YamlParser(string text) : IParser
         }
     }
 
-    private static int BlankIn(string line)
+    private static int FindBadWhitespace(string line)
     {
         var content = line.TakeWhile(c => c is ' ' or '\t' || IsLookalike(c)).Count();
         return Enumerable.Range(0, line.Length).FirstOrDefault(
             at => at < content ? line[at] != ' ' : IsLookalike(line[at]) && (line[at - 1] == ':' || (line[at - 1] == '-' && at == content + 1)), -1);
     }
 
-    private static YamlException Blank(char blank, long line, long column)
+    private static YamlException WhitespaceError(char blank, long line, long column)
     {
         var at = new Mark(0, line, column);
         var name = blank == '\t' ? "a tab" : string.Create(CultureInfo.InvariantCulture, $"a no-break or other special space (U+{(int)blank:X4})");

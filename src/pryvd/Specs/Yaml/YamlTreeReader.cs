@@ -46,7 +46,7 @@ internal sealed class YamlTreeReader
             reader.ReadDocuments();
             return (reader._documents, null);
         }
-        catch (UnreadableException fault)
+        catch (YamlStructureException fault)
         {
             return ([], new SpecFault(file, fault.At.Line, fault.At.Column, fault.Message));
         }
@@ -60,7 +60,7 @@ internal sealed class YamlTreeReader
     {
         if (_text.Length > MaxCharacters)
         {
-            throw new UnreadableException(new Place(1, 1), $"the file has {_text.Length} characters, but the limit is {MaxCharacters}. Put components into separate files");
+            throw new YamlStructureException(new SourcePosition(1, 1), $"the file has {_text.Length} characters, but the limit is {MaxCharacters}. Put components into separate files");
         }
 
         _parser.Consume<StreamStart>();
@@ -69,30 +69,30 @@ internal sealed class YamlTreeReader
             _parser.Consume<DocumentStart>();
             var document = ReadNode(1);
             _parser.Consume<DocumentEnd>();
-            if (document is YamlText { IsNothing: true })
+            if (document is YamlText { IsNull: true })
             {
                 continue;
             }
 
             _documents.Add(_documents.Count < MaxDocuments
                 ? document
-                : throw new UnreadableException(document.At, $"there are more than {MaxDocuments} documents; put components into separate files"));
+                : throw new YamlStructureException(document.At, $"there are more than {MaxDocuments} documents; put components into separate files"));
         }
     }
 
     private YamlNode ReadNode(int depth)
     {
-        var current = _parser.Current ?? throw new UnreadableException(new Place(1, 1), "a value is missing");
-        var at = PlaceOf(current.Start);
+        var current = _parser.Current ?? throw new YamlStructureException(new SourcePosition(1, 1), "a value is missing");
+        var at = PositionOf(current.Start);
         if (depth > _maxDepth)
         {
-            throw new UnreadableException(at, $"this is nested more than {_maxDepth} levels deep");
+            throw new YamlStructureException(at, $"this is nested more than {_maxDepth} levels deep");
         }
 
         Count(1, at);
         if (_aliases is null && current is AnchorAlias or NodeEvent { Tag.IsEmpty: false } or NodeEvent { Anchor.IsEmpty: false })
         {
-            throw new UnreadableException(at, "tags (!), anchors (&) and aliases (*) are not supported here; write the value out");
+            throw new YamlStructureException(at, "tags (!), anchors (&) and aliases (*) are not supported here; write the value out");
         }
 
         var before = _nodes;
@@ -102,42 +102,42 @@ internal sealed class YamlTreeReader
             SequenceStart => ReadList(at, depth),
             MappingStart => ReadMap(at, depth),
             AnchorAlias alias => ReadAlias(alias, at),
-            _ => throw new UnreadableException(at, "a value is missing"),
+            _ => throw new YamlStructureException(at, "a value is missing"),
         };
         if (current is NodeEvent { Anchor: { IsEmpty: false } anchor })
         {
-            _aliases!.Keep(anchor.Value, node, _nodes - before);
+            _aliases!.Add(anchor.Value, node, _nodes - before);
         }
 
         return current is NodeEvent { Tag: { IsEmpty: false, Value: { } tag } } && YamlTags.Merging.Contains(tag) ? node with { Tag = tag } : node;
     }
 
-    private void Count(int values, Place at)
+    private void Count(int values, SourcePosition at)
     {
         _nodes += values;
         if (_nodes > _maxNodes)
         {
-            throw new UnreadableException(at, $"the file holds more than {_maxNodes} values");
+            throw new YamlStructureException(at, $"the file holds more than {_maxNodes} values");
         }
     }
 
     /// <summary>An alias counts as all the nodes that it expands to, because a few aliases can expand to gigabytes.</summary>
-    private YamlNode ReadAlias(AnchorAlias alias, Place at)
+    private YamlNode ReadAlias(AnchorAlias alias, SourcePosition at)
     {
         _parser.MoveNext();
-        var (node, values) = _aliases!.Find(alias.Value.Value) ?? throw new UnreadableException(at, $"there is no anchor &{alias.Value.Value} before this alias");
+        var (node, values) = _aliases!.Find(alias.Value.Value) ?? throw new YamlStructureException(at, $"there is no anchor &{alias.Value.Value} before this alias");
         Count(values, at);
         return node;
     }
 
-    private YamlText ReadText(Scalar scalar, Place at)
+    private YamlText ReadText(Scalar scalar, SourcePosition at)
     {
         _parser.MoveNext();
         var isPlain = scalar.Style == ScalarStyle.Plain && (scalar.Tag.IsEmpty || scalar.Tag.Value != YamlTags.Text);
         return new YamlText(at, _aliases is not null && isPlain && scalar.Value is "Null" or "NULL" ? "null" : scalar.Value, isPlain);
     }
 
-    private YamlList ReadList(Place at, int depth)
+    private YamlList ReadList(SourcePosition at, int depth)
     {
         _parser.MoveNext();
         var items = new List<YamlNode>();
@@ -149,7 +149,7 @@ internal sealed class YamlTreeReader
         return new YamlList(at, items);
     }
 
-    private YamlMap ReadMap(Place at, int depth)
+    private YamlMap ReadMap(SourcePosition at, int depth)
     {
         _parser.MoveNext();
         var entries = new List<KeyValuePair<YamlText, YamlNode>>();
@@ -158,27 +158,27 @@ internal sealed class YamlTreeReader
         {
             if (ReadNode(depth + 1) is not YamlText key)
             {
-                throw new UnreadableException(at, "a key must be a string");
+                throw new YamlStructureException(at, "a key must be a string");
             }
 
             if (!keys.Add(key.Value))
             {
-                throw new UnreadableException(key.At, $"duplicate key '{key.Value}'; keep only one");
+                throw new YamlStructureException(key.At, $"duplicate key '{key.Value}'; keep only one");
             }
 
             entries.Add(KeyValuePair.Create(key, ReadNode(depth + 1)));
         }
 
         var map = new YamlMap(at, entries);
-        return _aliases is null ? map : YamlAliases.Merged(map) ?? throw new UnreadableException(at, "<< requires an alias of a map, or a list of such aliases");
+        return _aliases is null ? map : YamlAliases.Merged(map) ?? throw new YamlStructureException(at, "<< requires an alias of a map, or a list of such aliases");
     }
 
-    private Place PlaceOf(Mark mark) => new(Number(mark.Line), Number(mark.Column)) { File = _source };
+    private SourcePosition PositionOf(Mark mark) => new(Number(mark.Line), Number(mark.Column)) { File = _source };
 
     private static int Number(long position) => (int)Math.Clamp(position, 1, int.MaxValue);
 
-    private sealed class UnreadableException(Place at, string message) : Exception(message)
+    private sealed class YamlStructureException(SourcePosition at, string message) : Exception(message)
     {
-        public Place At { get; } = at;
+        public SourcePosition At { get; } = at;
     }
 }

@@ -19,7 +19,7 @@ internal static unsafe partial class Libc
 
     private const int DoNotWait = 0x40;
     private const int Sending = 1;
-    private const int BothWays = 2;
+    private const int BothDirections = 2;
     private const string Library = "libc";
 
     [LibraryImport(Library, EntryPoint = "epoll_create1", SetLastError = true)]
@@ -46,14 +46,14 @@ internal static unsafe partial class Libc
     /// <summary>Receives the available data without blocking.</summary>
     public static int Receive(SafeHandle socket, Span<byte> to)
     {
-        fixed (byte* room = to)
+        fixed (byte* buffer = to)
         {
-            return (int)Receive(socket, room, to.Length, DoNotWait);
+            return (int)Receive(socket, buffer, to.Length, DoNotWait);
         }
     }
 
     /// <summary>Shuts down both directions. Does nothing if the socket is already closed.</summary>
-    public static void ShutDown(SafeHandle socket) => ShutDownIfOpen(socket, BothWays);
+    public static void ShutDown(SafeHandle socket) => ShutDownIfOpen(socket, BothDirections);
 
     /// <summary>
     /// Shuts down the sending direction. The peer sees the end of the stream after the data already sent. Receiving still works.

@@ -14,7 +14,7 @@ internal sealed unsafe class PollThread : IDisposable
 {
     private const int Readable = 0x1;
     private const int PeerClosed = 0x2000;
-    private const int MostEvents = 256;
+    private const int MaxEvents = 256;
 
     /// <summary>Layout of struct epoll_event, which is packed only on x86-64.</summary>
     private static readonly (int Bytes, int Data) Item = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? (12, 4) : (16, 8);
@@ -23,16 +23,16 @@ internal sealed unsafe class PollThread : IDisposable
     private readonly SafeFileHandle _stop = new(Checked(Libc.CreateEvent(0, Libc.CloseOnExec | Libc.NonBlocking)), ownsHandle: true);
     private readonly ConcurrentDictionary<long, IPolled> _polled = new();
     private readonly Thread _thread;
-    private readonly Action<Action> _turn;
+    private readonly Action<Action> _runBatch;
     private readonly Action<Exception> _failed;
     private long _number;
 
     /// <param name="name">The thread's name.</param>
-    /// <param name="turn">Wraps the action that reads all ready sockets in one batch.</param>
+    /// <param name="runBatch">Wraps the action that reads all ready sockets in one batch.</param>
     /// <param name="failed">Called with the exception that ended one reader. The other readers continue.</param>
-    public PollThread(string name, Action<Action> turn, Action<Exception> failed)
+    public PollThread(string name, Action<Action> runBatch, Action<Exception> failed)
     {
-        (_turn, _failed) = (turn, failed);
+        (_runBatch, _failed) = (runBatch, failed);
         Watch(_stop, 0);
         _thread = new Thread(Run) { Name = name, IsBackground = true };
         _thread.Start();
@@ -71,12 +71,12 @@ internal sealed unsafe class PollThread : IDisposable
 
     private void Run()
     {
-        var events = stackalloc byte[MostEvents * Item.Bytes];
+        var events = stackalloc byte[MaxEvents * Item.Bytes];
         var (list, count, isStopped) = ((nint)events, 0, false);
         Action readAll = () =>
         {
             // More sockets may have become ready during the reads. Handle them in the same batch.
-            for (var read = 0; count > 0 && !isStopped && read < MostEvents; count = Wait((byte*)list, 0))
+            for (var read = 0; count > 0 && !isStopped && read < MaxEvents; count = Wait((byte*)list, 0))
             {
                 isStopped = !Read((byte*)list, count);
                 read += count;
@@ -85,13 +85,13 @@ internal sealed unsafe class PollThread : IDisposable
         while (!isStopped)
         {
             count = Wait((byte*)list, Timeout.Infinite);
-            _turn(readAll);
+            _runBatch(readAll);
         }
     }
 
     private int Wait(byte* events, int timeoutMs)
     {
-        var count = Libc.WaitPoll(_poll, events, MostEvents, timeoutMs);
+        var count = Libc.WaitPoll(_poll, events, MaxEvents, timeoutMs);
         return count >= 0 || Marshal.GetLastPInvokeError() == Libc.Interrupted ? count : throw new Win32Exception();
     }
 
@@ -122,9 +122,9 @@ internal sealed unsafe class PollThread : IDisposable
         {
             return polled.Receive();
         }
-        catch (Exception unforeseen)
+        catch (Exception exception)
         {
-            _failed(unforeseen);
+            _failed(exception);
             return false;
         }
     }

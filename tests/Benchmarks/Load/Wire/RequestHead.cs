@@ -15,7 +15,7 @@ internal static class RequestHead
 
     /// <param name="method">For example, <c>/package.Service/Method</c>.</param>
     /// <param name="seconds">The deadline that is sent to the server.</param>
-    public static byte[] Of(string method, int seconds)
+    public static byte[] Encode(string method, int seconds)
     {
         var block = new List<byte> { MethodPost, SchemeHttp };
         block.Add(Path);

@@ -41,7 +41,7 @@ internal sealed class UnaryConnection : IDisposable
             }
 
             _socket.Connect(to);
-            Begin();
+            SendPreface();
         }
         catch (Exception failure) when (failure is SocketException or RpcException)
         {
@@ -57,7 +57,7 @@ internal sealed class UnaryConnection : IDisposable
     {
         _stream += 2;
         _messageBytes = 0;
-        SendAll(request.On(_stream));
+        SendAll(request.ForStream(_stream));
     }
 
     /// <summary>
@@ -72,15 +72,15 @@ internal sealed class UnaryConnection : IDisposable
         while (_to - _from >= Frame.HeaderBytes)
         {
             var frame = Frame.Read(_received.AsSpan(_from));
-            var whole = Frame.HeaderBytes + frame.Length;
-            if (_to - _from < whole)
+            var frameBytes = Frame.HeaderBytes + frame.Length;
+            if (_to - _from < frameBytes)
             {
-                MakeRoomFor(whole);
+                EnsureCapacity(frameBytes);
                 break;
             }
 
-            isEnded |= Take(frame, _received.AsSpan(_from + Frame.HeaderBytes, frame.Length));
-            _from += whole;
+            isEnded |= HandleFrame(frame, _received.AsSpan(_from + Frame.HeaderBytes, frame.Length));
+            _from += frameBytes;
         }
 
         return isEnded;
@@ -98,18 +98,18 @@ internal sealed class UnaryConnection : IDisposable
 
     public void Dispose() => _socket.Dispose();
 
-    private static RpcException Unavailable(string why) => new(new Status(StatusCode.Unavailable, why));
+    private static RpcException Unavailable(string reason) => new(new Status(StatusCode.Unavailable, reason));
 
     /// <summary>Sends the preface (RFC 9113, section 3.4), default settings and the maximum receive window.</summary>
-    private void Begin()
+    private void SendPreface()
     {
         SendAll("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8);
-        Say(new Frame(FrameType.Settings, 0, 0, 0), []);
-        Refill(MaxWindow - FirstWindow);
+        SendFrame(new Frame(FrameType.Settings, 0, 0, 0), []);
+        SendWindowUpdate(MaxWindow - FirstWindow);
     }
 
     /// <summary>Returns true if the frame completes the response.</summary>
-    private bool Take(Frame frame, ReadOnlySpan<byte> payload)
+    private bool HandleFrame(Frame frame, ReadOnlySpan<byte> payload)
     {
         if (frame.Stream != 0 && frame.Stream != _stream)
         {
@@ -119,15 +119,15 @@ internal sealed class UnaryConnection : IDisposable
         switch (frame.Type)
         {
             case FrameType.Data:
-                TakeData(frame, payload);
+                HandleData(frame, payload);
                 return frame.Has(Frame.EndStream);
             case FrameType.Headers:
                 return frame.Has(Frame.EndStream);
             case FrameType.Settings when !frame.Has(Frame.Ack):
-                Say(new Frame(FrameType.Settings, Frame.Ack, 0, 0), []);
+                SendFrame(new Frame(FrameType.Settings, Frame.Ack, 0, 0), []);
                 return false;
             case FrameType.Ping when !frame.Has(Frame.Ack):
-                Say(new Frame(FrameType.Ping, Frame.Ack, 0, PingBytes), payload);
+                SendFrame(new Frame(FrameType.Ping, Frame.Ack, 0, PingBytes), payload);
                 return false;
             case FrameType.ResetStream or FrameType.GoAway:
                 throw Unavailable($"the server ended the call ({frame.Type})");
@@ -136,7 +136,7 @@ internal sealed class UnaryConnection : IDisposable
         }
     }
 
-    private void TakeData(Frame frame, ReadOnlySpan<byte> payload)
+    private void HandleData(Frame frame, ReadOnlySpan<byte> payload)
     {
         if (frame.Has(Frame.Padded))
         {
@@ -153,19 +153,19 @@ internal sealed class UnaryConnection : IDisposable
         _unreported += payload.Length;
         if (_unreported >= RefillAt)
         {
-            Refill((int)_unreported);
+            SendWindowUpdate((int)_unreported);
             _unreported = 0;
         }
     }
 
-    private void Refill(int bytes)
+    private void SendWindowUpdate(int bytes)
     {
         Span<byte> increment = stackalloc byte[sizeof(int)];
         BinaryPrimitives.WriteInt32BigEndian(increment, bytes);
-        Say(new Frame(FrameType.WindowUpdate, 0, 0, sizeof(int)), increment);
+        SendFrame(new Frame(FrameType.WindowUpdate, 0, 0, sizeof(int)), increment);
     }
 
-    private void Say(Frame frame, ReadOnlySpan<byte> payload)
+    private void SendFrame(Frame frame, ReadOnlySpan<byte> payload)
     {
         Span<byte> bytes = stackalloc byte[Frame.HeaderBytes + PingBytes];
         frame.Write(bytes);
@@ -196,7 +196,7 @@ internal sealed class UnaryConnection : IDisposable
         }
         else if (_to == _received.Length)
         {
-            MakeRoomFor(_to - _from + 1);
+            EnsureCapacity(_to - _from + 1);
         }
 
         try
@@ -211,7 +211,7 @@ internal sealed class UnaryConnection : IDisposable
     }
 
     /// <summary>Moves the unread bytes to the start of a buffer of at least the given size.</summary>
-    private void MakeRoomFor(int bytes)
+    private void EnsureCapacity(int bytes)
     {
         var target = _received.Length < bytes ? new byte[2 * bytes] : _received;
         _received.AsSpan(_from, _to - _from).CopyTo(target);

@@ -30,7 +30,7 @@ internal sealed class UnaryRequest
     }
 
     /// <summary>Returns the bytes to send. They are valid until the next call.</summary>
-    public ReadOnlySpan<byte> On(int stream)
+    public ReadOnlySpan<byte> ForStream(int stream)
     {
         BinaryPrimitives.WriteInt32BigEndian(_frames.AsSpan(StreamAt), stream);
         BinaryPrimitives.WriteInt32BigEndian(_frames.AsSpan(_data + StreamAt), stream);

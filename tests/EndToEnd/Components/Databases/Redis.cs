@@ -7,7 +7,7 @@ namespace EndToEnd.Components.Databases;
 /// <summary>Redis, whose clients use WAIT to require that a write has reached a follower.</summary>
 internal sealed class Redis : IDatabase
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     public string Component => "store";
 
@@ -19,12 +19,12 @@ internal sealed class Redis : IDatabase
     {
         try
         {
-            using var patience = new CancellationTokenSource(Patience);
+            using var timeout = new CancellationTokenSource(Timeout);
             using var client = new TcpClient();
-            await client.ConnectAsync(address, port, patience.Token);
+            await client.ConnectAsync(address, port, timeout.Token);
             using var reader = new StreamReader(client.GetStream(), Encoding.ASCII);
-            await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"SADD numbers {number}\r\nWAIT 1 1000\r\n")), patience.Token);
-            return await reader.ReadLineAsync(patience.Token) == ":1" && await reader.ReadLineAsync(patience.Token) == ":1";
+            await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"SADD numbers {number}\r\nWAIT 1 1000\r\n")), timeout.Token);
+            return await reader.ReadLineAsync(timeout.Token) == ":1" && await reader.ReadLineAsync(timeout.Token) == ":1";
         }
         catch (Exception failure) when (failure is SocketException or IOException or OperationCanceledException)
         {

@@ -14,7 +14,7 @@ namespace EndToEnd.Components.Databases;
 internal sealed class Writer : IAsyncDisposable
 {
     /// <summary>Delay between attempts while no copy accepts writes.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
 
     private static long _last;
 
@@ -36,24 +36,24 @@ internal sealed class Writer : IAsyncDisposable
     /// Waits until a write that started after the given timestamp is acknowledged, and returns the time of the first such
     /// acknowledgement.
     /// </summary>
-    public async Task<long> AcknowledgedAfterAsync(long moment, TimeSpan patience)
+    public async Task<long> AcknowledgedAfterAsync(long since, TimeSpan timeout)
     {
-        await Until.Holds($"{_database.Component} takes writes", () => Task.FromResult(_acknowledged.Values.Any(write => write.Begun > moment)), patience);
-        return _acknowledged.Values.Where(write => write.Begun > moment).Min(write => write.Done);
+        await Until.Holds($"{_database.Component} takes writes", () => Task.FromResult(_acknowledged.Values.Any(write => write.Begun > since)), timeout);
+        return _acknowledged.Values.Where(write => write.Begun > since).Min(write => write.Done);
     }
 
     /// <summary>Returns the longest time between two acknowledgements since the given timestamp.</summary>
-    public TimeSpan LongestPause(long since)
+    public TimeSpan LongestGap(long since)
     {
         var done = _acknowledged.Values.Select(write => write.Done).Order().ToList();
         return done.Zip(done.Skip(1)).Where(pair => pair.Second > since).Select(pair => Stopwatch.GetElapsedTime(pair.First, pair.Second)).Max();
     }
 
-    public static async Task<(string Address, int Port)?> TargetAsync(Node at, string host)
+    public static async Task<(string Address, int Port)?> TargetAsync(Node apiNode, string host)
     {
         try
         {
-            var reply = await at.Routes.ListRoutesAsync(new ListRoutesRequest(), deadline: DateTime.UtcNow + TimeSpan.FromSeconds(2));
+            var reply = await apiNode.Routes.ListRoutesAsync(new ListRoutesRequest(), deadline: DateTime.UtcNow + TimeSpan.FromSeconds(2));
             return reply.Routes.Where(route => route.Host == host).SelectMany(route => route.Targets).FirstOrDefault() is { } target ? (target.Address, target.Port) : null;
         }
         catch (RpcException)
@@ -79,14 +79,14 @@ internal sealed class Writer : IAsyncDisposable
         while (!_stop.IsCancellationRequested)
         {
             var number = Interlocked.Increment(ref _last);
-            var begun = Stopwatch.GetTimestamp();
+            var started = Stopwatch.GetTimestamp();
             if (_nodes.Running.LastOrDefault() is { } node && await TargetAsync(node, $"{_database.Component}.example") is { } target && await _database.WriteAsync(target.Address, target.Port, number))
             {
-                _acknowledged[number] = (begun, Stopwatch.GetTimestamp());
+                _acknowledged[number] = (started, Stopwatch.GetTimestamp());
             }
             else
             {
-                await Task.Delay(Pause);
+                await Task.Delay(RetryDelay);
             }
         }
     }

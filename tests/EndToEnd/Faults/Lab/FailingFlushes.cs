@@ -18,23 +18,23 @@ public sealed class FailingFlushes : IDisposable
 
     private string Trigger => Path.Combine(_folder, "trigger");
 
-    public void Fail(string path) => Pull(path);
+    public void Fail(string path) => SetTrigger(path);
 
-    /// <summary>Makes flushes block until <see cref="Mend"/> is called.</summary>
-    public void Hang(string path) => Pull("!" + path);
+    /// <summary>Makes flushes block until <see cref="Repair"/> is called.</summary>
+    public void Hang(string path) => SetTrigger("!" + path);
 
     /// <summary>Each flush takes two seconds.</summary>
-    public void Slow(string path) => Pull("~" + path);
+    public void Slow(string path) => SetTrigger("~" + path);
 
-    public void Mend() => File.Delete(Trigger);
+    public void Repair() => File.Delete(Trigger);
 
     public void Dispose()
     {
-        Mend();
+        Repair();
         Directory.Delete(_folder, recursive: true);
     }
 
-    private void Pull(string trigger)
+    private void SetTrigger(string trigger)
     {
         File.WriteAllText(Trigger + ".new", trigger);
         File.Move(Trigger + ".new", Trigger, overwrite: true);

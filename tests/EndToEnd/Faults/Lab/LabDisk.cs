@@ -90,7 +90,7 @@ public sealed class LabDisk : IDisposable
         }
     }
 
-    public void MakeRoom()
+    public void FreeSpace()
     {
         File.Delete(Ballast);
         File.Delete(Ballast + "2");

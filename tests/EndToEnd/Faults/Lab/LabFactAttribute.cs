@@ -6,5 +6,5 @@ namespace EndToEnd.Faults.Lab;
 /// </summary>
 public sealed class LabFactAttribute : FactAttribute
 {
-    public LabFactAttribute(params string[] tools) => Skip = LabNeeds.WhyNot(tools);
+    public LabFactAttribute(params string[] tools) => Skip = LabNeeds.FindSkipReason(tools);
 }

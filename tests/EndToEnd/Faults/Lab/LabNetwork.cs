@@ -8,9 +8,9 @@ namespace EndToEnd.Faults.Lab;
 public sealed class LabNetwork : IDisposable
 {
     private const int PeerPort = 7411;
-    private static int _made;
+    private static int _instanceCount;
 
-    private readonly string _prefix = $"pv{Environment.ProcessId}x{Interlocked.Increment(ref _made)}";
+    private readonly string _prefix = $"pv{Environment.ProcessId}x{Interlocked.Increment(ref _instanceCount)}";
     private readonly int _hosts;
 
     public LabNetwork(int hosts)
@@ -27,7 +27,7 @@ public sealed class LabNetwork : IDisposable
     /// <summary>Returns the environment for a daemon at an address in a network namespace.</summary>
     public static Habitat HabitatIn(string ns, string address) => new()
     {
-        Entrance = ["nsenter", $"--net=/run/netns/{ns}"],
+        CommandPrefix = ["nsenter", $"--net=/run/netns/{ns}"],
         Listen = new IPEndPoint(IPAddress.Parse(address), PeerPort),
     };
 
@@ -53,14 +53,14 @@ public sealed class LabNetwork : IDisposable
     /// </summary>
     public void PowerOff(int host)
     {
-        PlugOut(host);
+        Unplug(host);
         foreach (var pid in Shell.Run("ip", "netns", "pids", $"{_prefix}-{host + 1}").Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
             Shell.TryRun("kill", "-9", pid);
         }
     }
 
-    public void PlugOut(int host) => Script("link", Text(host + 1), "down");
+    public void Unplug(int host) => Script("link", Text(host + 1), "down");
 
     public void PlugIn(int host) => Script("link", Text(host + 1), "up");
 

@@ -5,23 +5,23 @@ namespace EndToEnd.Faults.Lab;
 /// <summary>Runs the helper programs and scripts of the fault-injection tests.</summary>
 internal static class Shell
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     public static string Script(string name) => Path.Combine(AppContext.BaseDirectory, "lab", name);
 
     /// <summary>Runs a program, asserts that it succeeds, and returns its output.</summary>
-    public static string Run(string program, params string[] arguments) => Run(Patience, program, arguments);
+    public static string Run(string program, params string[] arguments) => Run(Timeout, program, arguments);
 
-    public static string Run(TimeSpan patience, string program, params string[] arguments)
+    public static string Run(TimeSpan timeout, string program, params string[] arguments)
     {
-        var (code, text) = TryRun(patience, program, arguments);
+        var (code, text) = TryRun(timeout, program, arguments);
         Assert.True(code == 0, $"{program} {string.Join(' ', arguments)}: exit code {code}\n{text}");
         return text;
     }
 
-    public static (int ExitCode, string Text) TryRun(string program, params string[] arguments) => TryRun(Patience, program, arguments);
+    public static (int ExitCode, string Text) TryRun(string program, params string[] arguments) => TryRun(Timeout, program, arguments);
 
-    private static (int ExitCode, string Text) TryRun(TimeSpan patience, string program, string[] arguments)
+    private static (int ExitCode, string Text) TryRun(TimeSpan timeout, string program, string[] arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(program, arguments)
         {
@@ -30,10 +30,10 @@ internal static class Shell
         })!;
         var error = process.StandardError.ReadToEndAsync();
         var output = process.StandardOutput.ReadToEndAsync();
-        if (!process.WaitForExit(patience))
+        if (!process.WaitForExit(timeout))
         {
             process.Kill();
-            Assert.Fail($"{program} {string.Join(' ', arguments)} did not finish within {patience.TotalSeconds} s");
+            Assert.Fail($"{program} {string.Join(' ', arguments)} did not finish within {timeout.TotalSeconds} s");
         }
 
         return (process.ExitCode, output.Result + error.Result);

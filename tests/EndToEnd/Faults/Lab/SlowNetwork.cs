@@ -7,9 +7,9 @@ namespace EndToEnd.Faults.Lab;
 public sealed class SlowNetwork : IDisposable
 {
     private const int Terminate = 15;
-    private static int _made;
+    private static int _instanceCount;
 
-    private readonly string _prefix = $"ps{Environment.ProcessId}x{Interlocked.Increment(ref _made)}";
+    private readonly string _prefix = $"ps{Environment.ProcessId}x{Interlocked.Increment(ref _instanceCount)}";
     private readonly Process _switch;
     private readonly int _hosts;
 

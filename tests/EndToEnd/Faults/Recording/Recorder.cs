@@ -13,19 +13,19 @@ namespace EndToEnd.Faults.Recording;
 /// </summary>
 public sealed class Recorder : IAsyncDisposable
 {
-    private const int KeysAtOnce = 3;
+    private const int ConcurrentKeys = 3;
     private const int OperationsPerKey = 40;
-    private static readonly TimeSpan TryPatience = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan WritePatience = TimeSpan.FromSeconds(6);
-    private static readonly TimeSpan Breath = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan AttemptTimeout = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(5);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
     private readonly List<Seen> _history = [];
-    private readonly List<string> _surprises = [];
+    private readonly List<string> _unexpectedErrors = [];
     private readonly IReadOnlyList<Node> _nodes;
     private readonly List<Task> _running;
-    private int _begun;
+    private int _startedOperations;
     private long _value;
 
     public Recorder(IReadOnlyList<Node> nodes, int clients = 9, int seed = 1)
@@ -57,7 +57,7 @@ public sealed class Recorder : IAsyncDisposable
     public static string KeyOf(int key) => $"reg{key:D6}";
 
     /// <summary>Stops the clients, reads every variable on every node once more, and checks the history.</summary>
-    public async Task JudgeAsync()
+    public async Task VerifyAsync()
     {
         await StopAsync();
         foreach (var node in _nodes.Where(n => n.IsRunning))
@@ -65,7 +65,7 @@ public sealed class Recorder : IAsyncDisposable
             await ReadAllAsync(node);
         }
 
-        Assert.Empty(_surprises);
+        Assert.Empty(_unexpectedErrors);
         Assert.True(Acknowledged > 0 && History.Any(s => !s.IsWrite), "nothing was recorded");
         RequireEachOnce();
         Verdict.RequireLinearizable(History);
@@ -81,21 +81,21 @@ public sealed class Recorder : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        await Task.WhenAll(_running).WaitAsync(Until.Patience);
+        await Task.WhenAll(_running).WaitAsync(Until.DefaultTimeout);
         _stop.Dispose();
     }
 
     private async Task StopAsync()
     {
         await _stop.CancelAsync();
-        await Task.WhenAll(_running).WaitAsync(Until.Patience);
+        await Task.WhenAll(_running).WaitAsync(Until.DefaultTimeout);
     }
 
     private async Task RunAsync(int client, Random random)
     {
         while (!_stop.IsCancellationRequested)
         {
-            var key = (Interlocked.Increment(ref _begun) / (KeysAtOnce * OperationsPerKey) * KeysAtOnce) + random.Next(KeysAtOnce);
+            var key = (Interlocked.Increment(ref _startedOperations) / (ConcurrentKeys * OperationsPerKey) * ConcurrentKeys) + random.Next(ConcurrentKeys);
             await (random.Next(2) == 0 ? ReadAsync(client, key, random) : WriteAsync(client, key, random));
         }
     }
@@ -104,16 +104,16 @@ public sealed class Recorder : IAsyncDisposable
     private async Task ReadAsync(int client, int key, Random random)
     {
         var node = _nodes[random.Next(_nodes.Count)];
-        var begin = Stopwatch.GetTimestamp();
+        var start = Stopwatch.GetTimestamp();
         try
         {
             var request = new GetVarRequest { Scope = "cluster", Key = KeyOf(key), Mode = new ReadMode() };
-            var var = (await node.Vars.GetVarAsync(request, deadline: DateTime.UtcNow + TryPatience)).Var;
-            Record(new Seen(key, false, long.Parse(var.Json, null), var.Version, begin, Stopwatch.GetTimestamp(), $"c{client} at {node.Name}"));
+            var var = (await node.Vars.GetVarAsync(request, deadline: DateTime.UtcNow + AttemptTimeout)).Var;
+            Record(new Seen(key, false, long.Parse(var.Json, null), var.Version, start, Stopwatch.GetTimestamp(), $"c{client} at {node.Name}"));
         }
         catch (RpcException missing) when (missing.StatusCode == StatusCode.NotFound)
         {
-            Record(new Seen(key, false, 0, 0, begin, Stopwatch.GetTimestamp(), $"c{client} at {node.Name}"));
+            Record(new Seen(key, false, 0, 0, start, Stopwatch.GetTimestamp(), $"c{client} at {node.Name}"));
         }
         catch (RpcException failure)
         {
@@ -124,7 +124,7 @@ public sealed class Recorder : IAsyncDisposable
     private async Task WriteAsync(int client, int key, Random random)
     {
         var node = _nodes[random.Next(_nodes.Count)];
-        var begin = Stopwatch.GetTimestamp();
+        var start = Stopwatch.GetTimestamp();
         if (await TryAsync(node, n => n.Cluster.NewRequestIdAsync(new NewRequestIdRequest(), deadline: Deadline())) is not { } id)
         {
             return;
@@ -133,19 +133,19 @@ public sealed class Recorder : IAsyncDisposable
         var value = Interlocked.Increment(ref _value);
         var request = new SetVarsRequest { RequestId = id.RequestId, Scope = "cluster", Vars = { new VarAssignment { Key = KeyOf(key), Json = $"{value}" } } };
         WriteReply? reply = null;
-        while (reply is null && Stopwatch.GetElapsedTime(begin) < WritePatience)
+        while (reply is null && Stopwatch.GetElapsedTime(start) < WriteTimeout)
         {
             reply = await TryAsync(node, n => n.Vars.SetVarsAsync(request, deadline: Deadline()));
-            (node, var asked) = (_nodes[random.Next(_nodes.Count)], node);
+            (node, var target) = (_nodes[random.Next(_nodes.Count)], node);
             if (reply is not null)
             {
-                Record(new Seen(key, true, value, reply.Versions[0], begin, Stopwatch.GetTimestamp(), $"c{client} at {asked.Name}"));
+                Record(new Seen(key, true, value, reply.Versions[0], start, Stopwatch.GetTimestamp(), $"c{client} at {target.Name}"));
             }
         }
 
         if (reply is null)
         {
-            Record(new Seen(key, true, value, null, begin, long.MaxValue, $"c{client}"));
+            Record(new Seen(key, true, value, null, start, long.MaxValue, $"c{client}"));
         }
     }
 
@@ -166,26 +166,26 @@ public sealed class Recorder : IAsyncDisposable
     /// <summary>Records any error that a client should not get even from a cluster under faults.</summary>
     private async Task OnFailureAsync(RpcException failure)
     {
-        if (!LostCall.Is(failure) && failure.StatusCode is not (StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled or StatusCode.Aborted or StatusCode.FailedPrecondition))
+        if (!ConnectionFailure.Is(failure) && failure.StatusCode is not (StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled or StatusCode.Aborted or StatusCode.FailedPrecondition))
         {
             lock (_gate)
             {
-                _surprises.Add(failure.Message);
+                _unexpectedErrors.Add(failure.Message);
             }
         }
 
-        await Task.Delay(Breath);
+        await Task.Delay(RetryDelay);
     }
 
     private async Task ReadAllAsync(Node node)
     {
-        var begin = Stopwatch.GetTimestamp();
+        var start = Stopwatch.GetTimestamp();
         var request = new ListVarsRequest { Scope = "cluster", Prefix = "reg", PageSize = 10_000, Mode = new ReadMode() };
-        var vars = (await node.Vars.ListVarsAsync(request, deadline: DateTime.UtcNow + Until.Patience)).Vars.ToDictionary(v => v.Key);
+        var vars = (await node.Vars.ListVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout)).Vars.ToDictionary(v => v.Key);
         foreach (var key in History.Select(s => s.Key).Distinct())
         {
             var var = vars.GetValueOrDefault(KeyOf(key));
-            Record(new Seen(key, false, long.Parse(var?.Json ?? "0", null), var?.Version ?? 0, begin, Stopwatch.GetTimestamp(), $"last look at {node.Name}"));
+            Record(new Seen(key, false, long.Parse(var?.Json ?? "0", null), var?.Version ?? 0, start, Stopwatch.GetTimestamp(), $"last look at {node.Name}"));
         }
     }
 
@@ -203,13 +203,13 @@ public sealed class Recorder : IAsyncDisposable
         }
     }
 
-    private void Record(Seen seen)
+    private void Record(Seen operation)
     {
         lock (_gate)
         {
-            _history.Add(seen);
+            _history.Add(operation);
         }
     }
 
-    private static DateTime Deadline() => DateTime.UtcNow + TryPatience;
+    private static DateTime Deadline() => DateTime.UtcNow + AttemptTimeout;
 }

@@ -5,7 +5,7 @@ namespace EndToEnd.Faults.Recording;
 /// <param name="IsWrite">True if <paramref name="Value"/> was written, false if it was read.</param>
 /// <param name="Value">Unique for each write. 0 means that the variable was never written.</param>
 /// <param name="Version">The version that was written or read, or null if there was no response.</param>
-/// <param name="Begin">When the request was sent.</param>
+/// <param name="Start">When the request was sent.</param>
 /// <param name="End">When the response arrived, or <see cref="long.MaxValue"/> if there was none.</param>
 /// <param name="Client">The client and the node, for failure messages.</param>
-public sealed record Seen(int Key, bool IsWrite, long Value, long? Version, long Begin, long End, string Client);
+public sealed record Seen(int Key, bool IsWrite, long Value, long? Version, long Start, long End, string Client);

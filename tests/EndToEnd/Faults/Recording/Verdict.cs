@@ -14,8 +14,8 @@ internal static class Verdict
         {
             var operations = Operations([.. register]);
             Assert.True(
-                Linearizability.Holds(operations),
-                $"not linearizable:\n  {string.Join("\n  ", register.OrderBy(s => s.Begin).Select(s => s.ToString()))}");
+                Linearizability.IsLinearizable(operations),
+                $"not linearizable:\n  {string.Join("\n  ", register.OrderBy(s => s.Start).Select(s => s.ToString()))}");
         }
     }
 
@@ -23,30 +23,30 @@ internal static class Verdict
     public static IReadOnlyList<Operation> Operations(IReadOnlyList<Seen> register)
     {
         var values = new Dictionary<long, long> { [0] = 0 };
-        foreach (var seen in register.Where(s => s.Version is not null))
+        foreach (var observed in register.Where(s => s.Version is not null))
         {
-            var version = seen.Version!.Value;
-            Assert.True(values.TryAdd(version, seen.Value) || values[version] == seen.Value, $"version {version} has two values: {seen} and {values[version]}");
+            var version = observed.Version!.Value;
+            Assert.True(values.TryAdd(version, observed.Value) || values[version] == observed.Value, $"version {version} has two values: {observed} and {values[version]}");
         }
 
         var versions = values.ToDictionary(v => v.Value, v => v.Key);
-        return [.. register.Select(seen => Operation(seen, register, values, versions))];
+        return [.. register.Select(observed => Operation(observed, register, values, versions))];
     }
 
-    private static Operation Operation(Seen seen, IReadOnlyList<Seen> register, Dictionary<long, long> values, Dictionary<long, long> versions)
+    private static Operation Operation(Seen observed, IReadOnlyList<Seen> register, Dictionary<long, long> values, Dictionary<long, long> versions)
     {
-        if (!seen.IsWrite)
+        if (!observed.IsWrite)
         {
-            return new Operation(seen.Key, false, seen.Value, null, seen.Begin, seen.End);
+            return new Operation(observed.Key, false, observed.Value, null, observed.Start, observed.End);
         }
 
-        if (!versions.TryGetValue(seen.Value, out var version))
+        if (!versions.TryGetValue(observed.Value, out var version))
         {
-            return new Operation(seen.Key, true, seen.Value, null, seen.Begin, seen.End);
+            return new Operation(observed.Key, true, observed.Value, null, observed.Start, observed.End);
         }
 
-        var end = seen.End == long.MaxValue ? register.Where(s => s.Version >= version).Min(s => s.End) : seen.End;
+        var end = observed.End == long.MaxValue ? register.Where(s => s.Version >= version).Min(s => s.End) : observed.End;
         long? before = values.TryGetValue(version - 1, out var value) ? value : null;
-        return new Operation(seen.Key, true, seen.Value, before, seen.Begin, end);
+        return new Operation(observed.Key, true, observed.Value, before, observed.Start, end);
     }
 }

@@ -24,25 +24,25 @@ public sealed class ArtifactFetchTests : IDisposable
     private static readonly ArtifactRef Reference = new(Convert.ToHexStringLower(SHA256.HashData(Content)), Content.Length, ArtifactFormat.TarGz, "core.tar.gz");
 
     private readonly TemporaryFolder _folder = new();
-    private readonly List<string> _asked = [];
+    private readonly List<string> _downloads = [];
 
     [Fact]
-    public async Task What_was_given_to_one_node_is_fetched_by_another()
+    public async Task An_artifact_uploaded_to_one_node_is_fetched_by_another()
     {
-        await using var giver = await PeerNode.StartAsync(_folder.In("giver"));
-        await giver.PutAsync(Content);
+        await using var source = await PeerNode.StartAsync(_folder.In("giver"));
+        await source.PutAsync(Content);
         var store = Store();
-        using var fetcher = Fetcher(store, giver);
+        using var fetcher = Fetcher(store, source);
 
-        var path = await fetcher.FetchAsync(Reference, () => _asked.Add("begun"), CancellationToken.None);
+        var path = await fetcher.FetchAsync(Reference, () => _downloads.Add("begun"), CancellationToken.None);
 
         Assert.Equal(Content, await File.ReadAllBytesAsync(path));
-        await fetcher.FetchAsync(Reference, () => _asked.Add("begun"), CancellationToken.None);
-        Assert.Single(_asked);
+        await fetcher.FetchAsync(Reference, () => _downloads.Add("begun"), CancellationToken.None);
+        Assert.Single(_downloads);
     }
 
     [Fact]
-    public async Task A_peer_that_dies_in_the_middle_is_followed_by_the_next_from_where_it_broke_off()
+    public async Task A_download_resumes_from_the_next_peer_when_a_peer_dies()
     {
         await using var dying = await PeerNode.StartAsync(_folder.In("dying"), dieAfter: Content.Length / 2);
         await using var lying = await PeerNode.StartAsync(_folder.In("lying"), lies: true);
@@ -64,7 +64,7 @@ public sealed class ArtifactFetchTests : IDisposable
     }
 
     [Fact]
-    public async Task When_nobody_has_it_that_is_said()
+    public async Task An_artifact_that_no_peer_has_is_reported()
     {
         await using var empty = await PeerNode.StartAsync(_folder.In("empty"));
         using var fetcher = Fetcher(Store(), empty);
@@ -72,11 +72,11 @@ public sealed class ArtifactFetchTests : IDisposable
         var none = await Assert.ThrowsAsync<ArtifactException>(() => fetcher.FetchAsync(Reference, () => { }, CancellationToken.None));
 
         Assert.Contains("none of 1 peers has it", none.Message, StringComparison.Ordinal);
-        Assert.False(none.IsFinal);
+        Assert.False(none.IsPermanent);
     }
 
     [Fact]
-    public async Task A_gift_with_a_wrong_checksum_or_name_or_with_too_much_is_refused()
+    public async Task An_upload_with_a_wrong_checksum_or_name_or_too_many_bytes_is_rejected()
     {
         await using var node = await PeerNode.StartAsync(_folder.In("node"));
 
@@ -87,10 +87,10 @@ public sealed class ArtifactFetchTests : IDisposable
     }
 
     [Fact]
-    public async Task A_version_is_made_ready_once_and_a_prepare_step_that_fails_or_hangs_is_said()
+    public async Task A_version_is_prepared_once_and_a_prepare_step_that_fails_or_hangs_is_reported()
     {
         var store = Store();
-        using (var intake = store.Begin(Reference.Sha256, Reference.Size))
+        using (var intake = store.OpenWriter(Reference.Sha256, Reference.Size))
         {
             intake.Write(Content);
             await intake.FinishAsync(CancellationToken.None);
@@ -98,25 +98,25 @@ public sealed class ArtifactFetchTests : IDisposable
 
         using var fetcher = new ArtifactFetcher(store, _ => []);
         var self = new AgentSelf(World.Self, "run", "n1", "dc1", "127.0.0.1", "/s", new AgentPaths(_folder.Path));
-        var maker = new VersionMaker(self, fetcher, UnpackLimits.Default);
+        var maker = new VersionInstaller(self, fetcher, UnpackLimits.Default);
         var spec = Make.Spec("core") with { Artifact = Reference, Prepare = [new PrepareStep(["sh", "-c", "echo once >> made; test -x bin/tool; echo $PRYVD_NODE"], 5_000)] };
-        var key = VersionKey.Of(Make.Assignment(Make.Core0, 1, spec));
+        var key = VersionKey.For(Make.Assignment(Make.Core0, 1, spec));
 
-        await maker.MakeAsync(key, spec, Configuration.None, _ => { }, CancellationToken.None);
-        await maker.MakeAsync(key, spec, Configuration.None, _ => { }, CancellationToken.None);
+        await maker.InstallAsync(key, spec, Configuration.None, _ => { }, CancellationToken.None);
+        await maker.InstallAsync(key, spec, Configuration.None, _ => { }, CancellationToken.None);
 
         Assert.Equal("once\n", await File.ReadAllTextAsync(Path.Combine(self.Paths.Version(key), "made")));
         Assert.Equal("n1\n", await File.ReadAllTextAsync(Path.Combine(self.Paths.Logs, "core/prepare-1-1.log")));
 
-        foreach (var (script, why) in new[] { ("exit 3", "exited with code 3"), ("sleep 100", "did not finish within 300 ms") })
+        foreach (var (script, reason) in new[] { ("exit 3", "exited with code 3"), ("sleep 100", "did not finish within 300 ms") })
         {
             var bad = spec with { Prepare = [new PrepareStep(["sh", "-c", script], 300)] };
-            var failed = await Assert.ThrowsAsync<ArtifactException>(() => maker.MakeAsync(VersionKey.Of(Make.Assignment(Make.Core0, 1, bad, 2)), bad, Configuration.None, _ => { }, CancellationToken.None));
-            Assert.Contains(why, failed.Message, StringComparison.Ordinal);
+            var failed = await Assert.ThrowsAsync<ArtifactException>(() => maker.InstallAsync(VersionKey.For(Make.Assignment(Make.Core0, 1, bad, 2)), bad, Configuration.None, _ => { }, CancellationToken.None));
+            Assert.Contains(reason, failed.Message, StringComparison.Ordinal);
         }
 
-        maker.Folders.Need(new AgentEffect.KeepVersions([], [("core", 2)]));
-        maker.Tidy((_, _) => VersionStay.None);
+        maker.Folders.SetNeeded(new AgentEffect.KeepVersions([], [("core", 2)]));
+        maker.Prune((_, _) => VersionRetention.None);
         Assert.False(Directory.Exists(self.Paths.Version(key)));
         Assert.Equal(2, Directory.GetDirectories(Path.Combine(self.Paths.Versions, "core")).Length);
     }
@@ -129,11 +129,11 @@ public sealed class ArtifactFetchTests : IDisposable
     public async Task A_version_whose_program_is_missing_is_not_ready(string program, bool isReady)
     {
         using var fetcher = new ArtifactFetcher(Store(), _ => []);
-        var maker = new VersionMaker(new AgentSelf(World.Self, "run", "n1", "dc1", "127.0.0.1", "/s", new AgentPaths(_folder.Path)), fetcher, UnpackLimits.Default);
+        var maker = new VersionInstaller(new AgentSelf(World.Self, "run", "n1", "dc1", "127.0.0.1", "/s", new AgentPaths(_folder.Path)), fetcher, UnpackLimits.Default);
         var spec = Make.Spec("core") with { Command = [program] };
-        var problem = (await Record.ExceptionAsync(() => maker.MakeAsync(VersionKey.Of(Make.Assignment(Make.Core0, 1, spec)), spec, Configuration.None, _ => { }, CancellationToken.None)))?.Message;
+        var error = (await Record.ExceptionAsync(() => maker.InstallAsync(VersionKey.For(Make.Assignment(Make.Core0, 1, spec)), spec, Configuration.None, _ => { }, CancellationToken.None)))?.Message;
 
-        Assert.Equal(isReady ? null : "There is no program /usr/bin/pyton3 on this node. Install it, or correct the command of the component.", problem);
+        Assert.Equal(isReady ? null : "There is no program /usr/bin/pyton3 on this node. Install it, or correct the command of the component.", error);
     }
 
     public void Dispose() => _folder.Dispose();
@@ -145,7 +145,7 @@ public sealed class ArtifactFetchTests : IDisposable
     /// <summary>A store behind the two real services, over HTTP/2 without TLS.</summary>
     private sealed class PeerNode : Peer.PeerBase, IAsyncDisposable
     {
-        private readonly ArtifactSending _sending;
+        private readonly ArtifactSender _sending;
         private readonly int? _dieAfter;
         private readonly bool _lies;
         private WebApplication? _app;
@@ -154,7 +154,7 @@ public sealed class ArtifactFetchTests : IDisposable
         private PeerNode(string folder, int? dieAfter, bool lies)
         {
             (Store, _dieAfter, _lies) = (new ArtifactStore(folder, 1 << 30, _ => true), dieAfter, lies);
-            _sending = new ArtifactSending(Store);
+            _sending = new ArtifactSender(Store);
         }
 
         public ArtifactStore Store { get; }
@@ -199,9 +199,9 @@ public sealed class ArtifactFetchTests : IDisposable
             using var call = Artifacts.PutArtifact();
             var first = new PutArtifactRequest { Sha256 = Convert.ToHexStringLower(SHA256.HashData(named)), Size = named.Length };
             await call.RequestStream.WriteAsync(first, CancellationToken.None);
-            foreach (var piece in content.Chunk(100_000))
+            foreach (var chunk in content.Chunk(100_000))
             {
-                await call.RequestStream.WriteAsync(new PutArtifactRequest { Data = ByteString.CopyFrom(piece) }, CancellationToken.None);
+                await call.RequestStream.WriteAsync(new PutArtifactRequest { Data = ByteString.CopyFrom(chunk) }, CancellationToken.None);
             }
 
             await call.RequestStream.CompleteAsync();

@@ -13,17 +13,17 @@ public sealed class ArtifactStoreTests : IDisposable
     private readonly HashSet<string> _needed = [];
 
     [Fact]
-    public async Task What_is_whole_is_found_what_broke_off_goes_on()
+    public async Task Only_a_complete_artifact_is_found_and_an_interrupted_upload_resumes()
     {
         var store = Store(1_000);
         var content = RandomNumberGenerator.GetBytes(100);
-        using (var intake = store.Begin(Hash(content), 100))
+        using (var intake = store.OpenWriter(Hash(content), 100))
         {
             intake.Write(content.AsSpan(0, 40));
         }
 
         Assert.Null(store.Find(Hash(content)));
-        using (var intake = store.Begin(Hash(content), 100))
+        using (var intake = store.OpenWriter(Hash(content), 100))
         {
             Assert.Equal(40, intake.Offset);
             intake.Write(content.AsSpan(40));
@@ -35,20 +35,20 @@ public sealed class ArtifactStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task What_is_not_what_it_says_is_refused_and_not_kept()
+    public async Task An_artifact_with_a_wrong_checksum_size_or_name_is_rejected_and_not_kept()
     {
         var store = Store(1_000);
         var hash = Hash([1, 2, 3]);
-        using var intake = store.Begin(hash, 3);
+        using var intake = store.OpenWriter(hash, 3);
         intake.Write([1, 2, 4]);
 
         var wrong = await Assert.ThrowsAsync<ArtifactException>(() => intake.FinishAsync(CancellationToken.None));
         Assert.Contains("checksum", wrong.Message, StringComparison.Ordinal);
         Assert.Equal(0, intake.Offset);
         Assert.Throws<ArtifactException>(() => intake.Write([1, 2, 3, 4]));
-        Assert.Throws<ArtifactException>(() => store.Begin(hash, 3));
-        Assert.Throws<ArtifactException>(() => store.Begin("../../etc/passwd", 3));
-        Assert.Throws<ArtifactException>(() => store.Begin(hash.ToUpperInvariant(), 3));
+        Assert.Throws<ArtifactException>(() => store.OpenWriter(hash, 3));
+        Assert.Throws<ArtifactException>(() => store.OpenWriter("../../etc/passwd", 3));
+        Assert.Throws<ArtifactException>(() => store.OpenWriter(hash.ToUpperInvariant(), 3));
         Assert.Null(store.Find(hash));
     }
 
@@ -74,15 +74,15 @@ public sealed class ArtifactStoreTests : IDisposable
         try
         {
             Assert.Equal(80 << 20, new DriveInfo(disk).TotalSize);
-            var (current, former) = ("", "");
-            var store = new ArtifactStore(disk, 1L << 30, hash => hash == current, hash => hash == former);
+            var (current, forRollback) = ("", "");
+            var store = new ArtifactStore(disk, 1L << 30, hash => hash == current, hash => hash == forRollback);
             for (var deployment = 0; deployment < 8; deployment++)
             {
                 var next = await Put(store, 4 << 20);
-                Assert.True(former.Length == 0 || store.Find(former) is not null);
+                Assert.True(forRollback.Length == 0 || store.Find(forRollback) is not null);
                 File.SetLastWriteTimeUtc(store.Find(next)!, DateTime.UtcNow.AddDays(-1));
                 File.SetLastAccessTimeUtc(store.Find(next)!, DateTime.UtcNow.AddDays(-1));
-                (former, current) = (current, next);
+                (forRollback, current) = (current, next);
             }
         }
         finally
@@ -92,7 +92,7 @@ public sealed class ArtifactStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Room_is_made_from_what_nothing_needs_the_longest_unused_first_and_never_from_the_rest()
+    public async Task Only_unneeded_artifacts_are_evicted_least_recently_used_first()
     {
         var store = Store(300);
         var (needed, old, older, young) = (await Put(store, 100), await Put(store, 90), await Put(store, 60), await Put(store, 40));
@@ -104,26 +104,26 @@ public sealed class ArtifactStoreTests : IDisposable
         var more = await Put(store, 60);
         Assert.Equal([true, true, false, true, true], new[] { needed, old, older, young, more }.Select(h => store.Find(h) is not null));
 
-        var full = Assert.Throws<ArtifactException>(() => store.Begin(Hash([9]), 200));
+        var full = Assert.Throws<ArtifactException>(() => store.OpenWriter(Hash([9]), 200));
         Assert.Contains("artifact_space_mb", full.Message, StringComparison.Ordinal);
         Assert.NotNull(store.Find(needed));
         Assert.NotNull(store.Find(young));
     }
 
     [Fact]
-    public async Task What_a_rollback_would_need_goes_last()
+    public async Task Artifacts_that_a_rollback_would_need_are_evicted_last()
     {
-        var former = new HashSet<string>();
-        var store = new ArtifactStore(_folder.In("artifacts"), 300, _needed.Contains, former.Contains);
-        var (kept, unneeded) = (await Put(store, 100), await Put(store, 100));
-        former.Add(kept);
-        Age(kept, 9);
+        var forRollback = new HashSet<string>();
+        var store = new ArtifactStore(_folder.In("artifacts"), 300, _needed.Contains, forRollback.Contains);
+        var (retained, unneeded) = (await Put(store, 100), await Put(store, 100));
+        forRollback.Add(retained);
+        Age(retained, 9);
         Age(unneeded, 5);
 
         await Put(store, 150);
-        Assert.Equal([true, false], new[] { kept, unneeded }.Select(hash => store.Find(hash) is not null));
+        Assert.Equal([true, false], new[] { retained, unneeded }.Select(hash => store.Find(hash) is not null));
         await Put(store, 100);
-        Assert.Null(store.Find(kept));
+        Assert.Null(store.Find(retained));
     }
 
     public void Dispose() => _folder.Dispose();
@@ -142,7 +142,7 @@ public sealed class ArtifactStoreTests : IDisposable
     private static async Task<string> Put(ArtifactStore store, int size)
     {
         var content = RandomNumberGenerator.GetBytes(size);
-        using var intake = store.Begin(Hash(content), size);
+        using var intake = store.OpenWriter(Hash(content), size);
         intake.Write(content);
         await intake.FinishAsync(CancellationToken.None);
         return Hash(content);

@@ -52,14 +52,14 @@ public sealed class UnpackerTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Hostile))]
-    public void A_hostile_tar_is_refused_and_says_why(string why, byte[] archive) => Refused(why, archive, ArtifactFormat.TarGz);
+    public void A_hostile_tar_is_refused_and_says_why(string reason, byte[] archive) => AssertRejected(reason, archive, ArtifactFormat.TarGz);
 
     [Theory]
     [MemberData(nameof(HostileZips))]
-    public void A_hostile_zip_is_refused_and_says_why(string why, byte[] archive) => Refused(why, archive, ArtifactFormat.Zip);
+    public void A_hostile_zip_is_refused_and_says_why(string reason, byte[] archive) => AssertRejected(reason, archive, ArtifactFormat.Zip);
 
     [Fact]
-    public void A_tar_is_laid_out_with_sane_modes_and_links_that_stay_inside()
+    public void A_tar_is_unpacked_with_safe_modes_and_links_that_stay_inside()
     {
         var target = Unpack(
             Archives.TarGz(
@@ -78,11 +78,11 @@ public sealed class UnpackerTests : IDisposable
 
     /// <summary>This matches tar, which appends a changed file to the end of the archive.</summary>
     [Fact]
-    public void Of_a_file_that_is_there_twice_the_last_one_counts() =>
+    public void The_last_of_two_entries_for_the_same_file_wins() =>
         Assert.Equal("new", File.ReadAllText(Path.Combine(Unpack(Archives.TarGz(Archives.File("same", "older"), Archives.File("./same", "new")), ArtifactFormat.TarGz), "same")));
 
     [Fact]
-    public void A_zip_and_a_plain_file_are_laid_out()
+    public void A_zip_and_a_plain_file_are_unpacked()
     {
         var zip = Unpack(Archives.Zip(("a/", "", 0x41ED), ("a/b", "x", 0x81ED), ("l", "a/b", 0xA1FF)), ArtifactFormat.Zip);
         var file = Unpack("#!/bin/sh\n"u8.ToArray(), ArtifactFormat.File);
@@ -93,17 +93,17 @@ public sealed class UnpackerTests : IDisposable
     }
 
     [Fact]
-    public void A_plain_file_cannot_be_named_out_of_its_folder() =>
+    public void The_name_of_a_plain_file_cannot_escape_its_folder() =>
         Assert.Throws<ArtifactException>(() => Unpack([1], ArtifactFormat.File, "../thing"));
 
     public void Dispose() => _folder.Dispose();
 
-    private void Refused(string why, byte[] archive, ArtifactFormat format)
+    private void AssertRejected(string reason, byte[] archive, ArtifactFormat format)
     {
         var refused = Assert.Throws<ArtifactException>(() => Unpack(archive, format));
 
-        Assert.True(refused.IsFinal);
-        Assert.Contains(why, refused.Message, StringComparison.Ordinal);
+        Assert.True(refused.IsPermanent);
+        Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
         Assert.Equal(["archive", "unpacked"], Directory.EnumerateFileSystemEntries(_folder.Path).Select(Path.GetFileName).Order());
         Assert.False(File.Exists("/tmp/pryvd-evil"));
     }

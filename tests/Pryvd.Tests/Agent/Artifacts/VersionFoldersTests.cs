@@ -20,9 +20,9 @@ public sealed class VersionFoldersTests : IDisposable
 
     public VersionFoldersTests()
     {
-        _folders = new VersionFolders(Paths) { ShortStay = TimeSpan.Zero };
-        Made(First);
-        Made(Second);
+        _folders = new VersionFolders(Paths) { ShortRetention = TimeSpan.Zero };
+        Install(First);
+        Install(Second);
     }
 
     private AgentPaths Paths => new(_folder.Path);
@@ -30,76 +30,76 @@ public sealed class VersionFoldersTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void A_version_that_comes_back_is_there_at_once_also_under_its_former_path()
+    public void A_version_that_is_rolled_back_to_is_available_immediately_also_under_its_old_path()
     {
         Need([Second], []);
-        Tidy(VersionStay.UntilSettled);
+        CleanUp(VersionRetention.UntilSettled);
 
-        Assert.True(_folders.Begin(Third));
-        _folders.End(Third);
+        Assert.True(_folders.Acquire(Third));
+        _folders.Release(Third);
         Need([Third], []);
-        Tidy(VersionStay.None);
+        CleanUp(VersionRetention.None);
         Assert.Equal(("aaaa", "aaaa"), (File.ReadAllText($"{Paths.Version(Third)}/what"), File.ReadAllText($"{Paths.Version(First)}/what")));
         Assert.False(Directory.Exists(Paths.Version(Second)));
 
         Need([], []);
-        Tidy(VersionStay.None);
-        Tidy(VersionStay.None);
+        CleanUp(VersionRetention.None);
+        CleanUp(VersionRetention.None);
         Assert.Empty(Directory.GetFileSystemEntries($"{Paths.Versions}/core"));
     }
 
     [Fact]
-    public void A_version_that_something_runs_from_or_waits_for_is_not_taken_away()
+    public void A_version_that_is_running_or_needed_is_not_removed()
     {
         Need([Second], [("core", 1)]);
-        Assert.False(_folders.Begin(Third));
-        _folders.End(Third);
-        Tidy(VersionStay.None);
+        Assert.False(_folders.Acquire(Third));
+        _folders.Release(Third);
+        CleanUp(VersionRetention.None);
         Assert.True(Directory.Exists(Paths.Version(First)));
 
         Need([First, Second], []);
-        Assert.False(_folders.Begin(Third));
-        _folders.End(Third);
-        Tidy(VersionStay.None);
+        Assert.False(_folders.Acquire(Third));
+        _folders.Release(Third);
+        CleanUp(VersionRetention.None);
         Assert.True(Directory.Exists(Paths.Version(First)));
     }
 
     [Theory]
-    [InlineData(VersionStay.None, false)]
-    [InlineData(VersionStay.Short, false)]
-    [InlineData(VersionStay.UntilSettled, true)]
-    public void What_nothing_needs_stays_as_long_as_it_may_come_back(VersionStay stay, bool stays)
+    [InlineData(VersionRetention.None, false)]
+    [InlineData(VersionRetention.Short, false)]
+    [InlineData(VersionRetention.UntilSettled, true)]
+    public void An_unneeded_version_is_kept_while_a_rollback_may_need_it(VersionRetention stay, bool stays)
     {
-        Tidy(VersionStay.None);
+        CleanUp(VersionRetention.None);
         Assert.True(Directory.Exists(Paths.Version(First)));
 
         Need([Second], []);
-        Tidy(stay);
+        CleanUp(stay);
         Assert.Equal((stays, true), (Directory.Exists(Paths.Version(First)), Directory.Exists(Paths.Version(Second))));
     }
 
     [Fact]
-    public void What_was_begun_and_given_up_goes_and_what_is_being_made_stays()
+    public void Abandoned_installations_are_deleted_and_running_ones_are_kept()
     {
         Need([Second], []);
-        Directory.CreateDirectory(Paths.Version(First) + VersionFolders.Unfinished);
-        Directory.CreateDirectory(Paths.Version(Third) + VersionFolders.Unfinished);
-        _folders.Begin(new VersionKey("core", 4, "cccc"));
-        Directory.CreateDirectory($"{Paths.Versions}/core/4-cccc{VersionFolders.Unfinished}");
-        Tidy(VersionStay.UntilSettled);
+        Directory.CreateDirectory(Paths.Version(First) + VersionFolders.StagingSuffix);
+        Directory.CreateDirectory(Paths.Version(Third) + VersionFolders.StagingSuffix);
+        _folders.Acquire(new VersionKey("core", 4, "cccc"));
+        Directory.CreateDirectory($"{Paths.Versions}/core/4-cccc{VersionFolders.StagingSuffix}");
+        CleanUp(VersionRetention.UntilSettled);
 
         Assert.Equal(["1-aaaa", "2-bbbb", "4-cccc.new"], Directory.GetDirectories($"{Paths.Versions}/core").Select(Path.GetFileName).Order(StringComparer.Ordinal));
     }
 
-    private void Made(VersionKey key)
+    private void Install(VersionKey key)
     {
-        _folders.Begin(key);
+        _folders.Acquire(key);
         File.WriteAllText($"{Directory.CreateDirectory(Paths.Version(key)).FullName}/what", key.Content);
-        _folders.Finish(key);
-        _folders.End(key);
+        _folders.MarkReady(key);
+        _folders.Release(key);
     }
 
-    private void Need(VersionKey[] needed, (string Component, long Version)[] running) => _folders.Need(new AgentEffect.KeepVersions(needed, running));
+    private void Need(VersionKey[] needed, (string Component, long Version)[] running) => _folders.SetNeeded(new AgentEffect.KeepVersions(needed, running));
 
-    private void Tidy(VersionStay stay) => _folders.Tidy((_, _) => stay, _ => { });
+    private void CleanUp(VersionRetention stay) => _folders.Prune((_, _) => stay, _ => { });
 }

@@ -29,20 +29,20 @@ public sealed class CheckTests
     private const string Here = "127.0.0.1";
 
     [Fact]
-    public async Task A_port_is_well_while_something_listens()
+    public async Task A_tcp_check_passes_while_something_listens()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         var target = Target(((IPEndPoint)listener.LocalEndpoint).Port);
 
-        Assert.Null(await Look(CheckKind.Tcp, target));
+        Assert.Null(await Probe(CheckKind.Tcp, target));
         listener.Stop();
-        Assert.Contains("nothing listens", await Look(CheckKind.Tcp, target), StringComparison.Ordinal);
-        Assert.Contains("no port", await Probes.LookAsync(Check(CheckKind.Tcp) with { Port = "other" }, target, CancellationToken.None), StringComparison.Ordinal);
+        Assert.Contains("nothing listens", await Probe(CheckKind.Tcp, target), StringComparison.Ordinal);
+        Assert.Contains("no port", await Probes.ProbeAsync(Check(CheckKind.Tcp) with { Port = "other" }, target, CancellationToken.None), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task An_http_answer_of_200_or_300_is_well_others_late_ones_and_nonsense_are_not()
+    public async Task An_http_check_passes_on_2xx_or_3xx_and_fails_on_other_late_or_invalid_responses()
     {
         await using var server = await ServeAsync(app => app.Run(context => Task.Run(async () =>
         {
@@ -56,16 +56,16 @@ public sealed class CheckTests
         nonsense.Start();
         var answering = AnswerNonsenseAsync(nonsense);
 
-        Assert.Null(await Look(CheckKind.Http, Target(Port(server)), "/200"));
-        Assert.Null(await Look(CheckKind.Http, Target(Port(server)), "302"));
-        Assert.Equal("HTTP status 500", await Look(CheckKind.Http, Target(Port(server)), "/500"));
-        Assert.Equal("no answer within 500 ms", await Look(CheckKind.Http, Target(Port(server)), "/299", timeoutMs: 500));
-        Assert.Equal("the request failed: no HTTP answer", await Look(CheckKind.Http, Target(((IPEndPoint)nonsense.LocalEndpoint).Port), "/"));
+        Assert.Null(await Probe(CheckKind.Http, Target(Port(server)), "/200"));
+        Assert.Null(await Probe(CheckKind.Http, Target(Port(server)), "302"));
+        Assert.Equal("HTTP status 500", await Probe(CheckKind.Http, Target(Port(server)), "/500"));
+        Assert.Equal("no answer within 500 ms", await Probe(CheckKind.Http, Target(Port(server)), "/299", timeoutMs: 500));
+        Assert.Equal("the request failed: no HTTP answer", await Probe(CheckKind.Http, Target(((IPEndPoint)nonsense.LocalEndpoint).Port), "/"));
         await answering;
     }
 
     [Fact]
-    public async Task A_server_that_speaks_https_alone_is_asked_whatever_its_certificate_says()
+    public async Task An_https_check_accepts_any_certificate()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var certificate = new CertificateRequest("CN=another.example", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-2), DateTimeOffset.UtcNow.AddDays(-1));
@@ -75,13 +75,13 @@ public sealed class CheckTests
             return Task.CompletedTask;
         }), certificate: certificate);
 
-        Assert.Null(await Look(CheckKind.Https, Target(Port(server)), "/alive"));
-        Assert.Equal("HTTP status 500", await Look(CheckKind.Https, Target(Port(server)), "/other"));
-        Assert.Equal("the request failed: no HTTP answer", await Look(CheckKind.Http, Target(Port(server)), "/alive"));
+        Assert.Null(await Probe(CheckKind.Https, Target(Port(server)), "/alive"));
+        Assert.Equal("HTTP status 500", await Probe(CheckKind.Https, Target(Port(server)), "/other"));
+        Assert.Equal("the request failed: no HTTP answer", await Probe(CheckKind.Http, Target(Port(server)), "/alive"));
     }
 
     [Fact]
-    public async Task An_http_check_says_the_host_that_its_component_names()
+    public async Task An_http_check_sends_the_configured_host_header()
     {
         await using var server = await ServeAsync(app => app.Run(context =>
         {
@@ -89,22 +89,22 @@ public sealed class CheckTests
             return Task.CompletedTask;
         }));
 
-        Assert.Equal("HTTP status 421", await Look(CheckKind.Http, Target(Port(server)), "/"));
-        Assert.Null(await Probes.LookAsync(Check(CheckKind.Http) with { Path = "/", Command = ["www.example.com"] }, Target(Port(server)), CancellationToken.None));
+        Assert.Equal("HTTP status 421", await Probe(CheckKind.Http, Target(Port(server)), "/"));
+        Assert.Null(await Probes.ProbeAsync(Check(CheckKind.Http) with { Path = "/", Command = ["www.example.com"] }, Target(Port(server)), CancellationToken.None));
     }
 
     [Fact]
-    public async Task The_standard_grpc_health_service_is_asked()
+    public async Task A_grpc_check_calls_the_standard_health_service()
     {
         var health = new HealthServiceImpl();
         await using var server = await ServeAsync(
             app => app.MapGrpcService<HealthServiceImpl>(), services => services.AddSingleton(health).AddGrpc());
         health.SetStatus("core", HealthCheckResponse.Types.ServingStatus.Serving);
 
-        Assert.Null(await Look(CheckKind.Grpc, Target(Port(server)), "core"));
+        Assert.Null(await Probe(CheckKind.Grpc, Target(Port(server)), "core"));
         health.SetStatus("core", HealthCheckResponse.Types.ServingStatus.NotServing);
-        Assert.Equal("gRPC health is NotServing", await Look(CheckKind.Grpc, Target(Port(server)), "core"));
-        Assert.Equal("the call failed: NotFound", await Look(CheckKind.Grpc, Target(Port(server)), "nobody"));
+        Assert.Equal("gRPC health is NotServing", await Probe(CheckKind.Grpc, Target(Port(server)), "core"));
+        Assert.Equal("the call failed: NotFound", await Probe(CheckKind.Grpc, Target(Port(server)), "nobody"));
     }
 
     [Theory]
@@ -112,11 +112,11 @@ public sealed class CheckTests
     [InlineData("exit 7", "the command exited with code 7")]
         [InlineData("head -c 10000000 /dev/zero", null)]
     [InlineData("test \"$WHO\" = me && test ${WHO} = me", null)]
-    public async Task A_command_is_well_when_it_ends_with_0_in_time(string script, string? problem)
+    public async Task A_command_check_passes_when_it_exits_with_0_in_time(string script, string? error)
     {
         var check = Check(CheckKind.Command) with { Command = ["sh", "-c", script] };
 
-        Assert.Equal(problem, await Probes.LookAsync(check, Target(1), CancellationToken.None));
+        Assert.Equal(error, await Probes.ProbeAsync(check, Target(1), CancellationToken.None));
     }
 
     /// <summary>An exit code alone is not informative.</summary>
@@ -124,14 +124,14 @@ public sealed class CheckTests
     [InlineData("echo looks; echo no route to db for hunter2 >&2; echo; exit 3", "no route to db for ${var.key}")]
     [InlineData("echo all is well", null)]
     [InlineData("exit 3", "the command exited with code 3")]
-    public async Task A_command_that_fails_is_quoted_with_its_last_line_and_without_secrets(string script, string? problem)
+    public async Task A_command_that_fails_is_quoted_with_its_last_line_and_without_secrets(string script, string? error)
     {
         var check = Check(CheckKind.Command) with { Command = ["sh", "-c", script] };
 
         var configuration = Configuration.None with { Secrets = new Dictionary<string, string> { ["\"hunter2\""] = "var.key" } };
 
-        var target = Target(1) with { MayQuote = true, Wording = Wording.Of(Make.Spec("core"), Target(1).Environment, configuration) };
-        Assert.Equal(problem, await Probes.LookAsync(check, target, CancellationToken.None));
+        var target = Target(1) with { CanQuoteOutput = true, Redactor = Redactor.Create(Make.Spec("core"), Target(1).Environment, configuration) };
+        Assert.Equal(error, await Probes.ProbeAsync(check, target, CancellationToken.None));
     }
 
     [Fact]
@@ -139,21 +139,21 @@ public sealed class CheckTests
     {
         var check = Check(CheckKind.Command) with { Command = ["sh", "-c", "sleep 1000"], TimeoutMs = 500 };
 
-        Assert.Equal("the command did not finish within 500 ms", await Probes.LookAsync(check, Target(1), CancellationToken.None));
+        Assert.Equal("the command did not finish within 500 ms", await Probes.ProbeAsync(check, Target(1), CancellationToken.None));
     }
 
     [Fact]
-    public async Task A_command_that_is_not_there_is_said() =>
-        Assert.Contains("no program", await Probes.LookAsync(Check(CheckKind.Command) with { Command = ["pryvd-no-such-thing"] }, Target(1), CancellationToken.None), StringComparison.Ordinal);
+    public async Task A_missing_command_is_reported() =>
+        Assert.Contains("no program", await Probes.ProbeAsync(Check(CheckKind.Command) with { Command = ["pryvd-no-such-thing"] }, Target(1), CancellationToken.None), StringComparison.Ordinal);
 
     [Fact]
-    public async Task Turns_are_told_once_and_checks_end_with_their_run()
+    public async Task Health_changes_are_reported_once_and_checks_end_with_their_run()
     {
-        var turns = new ConcurrentQueue<AgentEvent.CheckTurned>();
+        var transitions = new ConcurrentQueue<AgentEvent.HealthChanged>();
         await using var runner = new CheckRunner(
-            turned =>
+            transition =>
             {
-                turns.Enqueue(turned);
+                transitions.Enqueue(transition);
                 return ValueTask.CompletedTask;
             },
             BootClock.NowMs);
@@ -163,40 +163,40 @@ public sealed class CheckTests
         var run = new DriverInstance(Make.Core0, 1, 1, 1, 0, 1, BootClock.NowMs() - 60_000, null, null);
         runner.Watch(run, Make.Assignment(Make.Core0, 1, Make.Spec("core") with { Checks = [check] }), Target(((IPEndPoint)listener.LocalEndpoint).Port));
 
-        await Within.UntilAsync(() => turns.Count == 1);
+        await Within.UntilAsync(() => transitions.Count == 1);
         listener.Stop();
-        await Within.UntilAsync(() => turns.Count == 2);
+        await Within.UntilAsync(() => transitions.Count == 2);
         runner.Unwatch(Make.Core0, 1);
 
-        Assert.Equal([true, false], turns.Select(t => t.Healthy));
-        Assert.StartsWith("check up: nothing listens", turns.Last().Detail, StringComparison.Ordinal);
+        Assert.Equal([true, false], transitions.Select(t => t.Healthy));
+        Assert.StartsWith("check up: nothing listens", transitions.Last().Detail, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_container_engine_that_is_silent_leaves_an_instance_as_healthy_as_it_was()
+    public async Task An_unresponsive_container_engine_does_not_change_the_health_of_an_instance()
     {
-        var turns = new ConcurrentQueue<AgentEvent.CheckTurned>();
+        var transitions = new ConcurrentQueue<AgentEvent.HealthChanged>();
         await using var runner = new CheckRunner(
-            turned =>
+            transition =>
             {
-                turns.Enqueue(turned);
+                transitions.Enqueue(transition);
                 return ValueTask.CompletedTask;
             },
             BootClock.NowMs);
-        var engine = new SilentEngine();
+        var engine = new UnresponsiveEngine();
         var check = Check(CheckKind.Command) with { Command = ["check"], IntervalMs = 5, Failures = 1 };
         var run = new DriverInstance(Make.Core0, 1, 1, 1, 0, 1, BootClock.NowMs() - 60_000, null, null);
-        runner.Watch(run, Make.Assignment(Make.Core0, 1, Make.Spec("core") with { Checks = [check] }), Target(1) with { Driver = engine, Inside = (Make.Core0, 1) });
+        runner.Watch(run, Make.Assignment(Make.Core0, 1, Make.Spec("core") with { Checks = [check] }), Target(1) with { Driver = engine, Container = (Make.Core0, 1) });
 
-        await Within.UntilAsync(() => turns.Count == 1);
-        engine.IsSilent = true;
+        await Within.UntilAsync(() => transitions.Count == 1);
+        engine.IsUnresponsive = true;
         var before = engine.Calls;
         await Within.UntilAsync(() => engine.Calls > before + 5);
-        Assert.Equal([true], turns.Select(turned => turned.Healthy));
+        Assert.Equal([true], transitions.Select(transition => transition.Healthy));
     }
 
     [Fact]
-    public void Only_so_many_in_a_row_turn_a_check() => Prop.ForAll(
+    public void A_check_changes_state_only_after_its_threshold_of_consecutive_results() => Prop.ForAll(
         Gen.Elements(true, false).ArrayOf().ToArbitrary(), Gen.Choose(1, 5).Two().ToArbitrary(), (results, thresholds) =>
         {
             var check = Check(CheckKind.Tcp) with { Failures = thresholds.Item1, Successes = thresholds.Item2 };
@@ -220,8 +220,8 @@ public sealed class CheckTests
         Assert.False(CheckTally.New.With(true, true, check).With(false, starting: true, check).IsHealthy);
     }
 
-    private static Task<string?> Look(CheckKind kind, ProbeTarget target, string path = "", int timeoutMs = 20_000) =>
-        Probes.LookAsync(Check(kind) with { Path = path, TimeoutMs = timeoutMs }, target, CancellationToken.None);
+    private static Task<string?> Probe(CheckKind kind, ProbeTarget target, string path = "", int timeoutMs = 20_000) =>
+        Probes.ProbeAsync(Check(kind) with { Path = path, TimeoutMs = timeoutMs }, target, CancellationToken.None);
 
     private static CheckSpec Check(CheckKind kind) => new("up", kind, "main", "", [], 1_000, 20_000, 3, 1, 0);
 
@@ -262,25 +262,25 @@ public sealed class CheckTests
     }
 
     /// <summary>A driver that only runs check commands.</summary>
-    private sealed class SilentEngine : IDriver
+    private sealed class UnresponsiveEngine : IDriver
     {
         private int _calls;
 
-        public volatile bool IsSilent;
+        public volatile bool IsUnresponsive;
 
         public int Calls => _calls;
 
-        public Task<CommandEnd?> RunAsync(CommandOrder order, CancellationToken ct)
+        public Task<CommandExit?> RunAsync(CommandRequest request, CancellationToken ct)
         {
             Interlocked.Increment(ref _calls);
-            return IsSilent ? throw new DriverException("it does not answer") { IsEngineSilent = true } : Task.FromResult<CommandEnd?>(new CommandEnd(0));
+            return IsUnresponsive ? throw new DriverException("it does not answer") { IsEngineUnresponsive = true } : Task.FromResult<CommandExit?>(new CommandExit(0));
         }
 
-        public Task<string?> StrangerAtAsync(InstanceId instance, long run, int port, CancellationToken ct) => Task.FromResult<string?>(null);
+        public Task<string?> FindPortConflictAsync(InstanceId instance, long run, int port, CancellationToken ct) => Task.FromResult<string?>(null);
 
         public Task<IReadOnlyList<DriverInstance>> ListAsync(CancellationToken ct) => throw new NotSupportedException();
 
-        public Task<DriverInstance> StartAsync(StartOrder order, CancellationToken ct) => throw new NotSupportedException();
+        public Task<DriverInstance> StartAsync(StartRequest request, CancellationToken ct) => throw new NotSupportedException();
 
         public Task StopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct) => throw new NotSupportedException();
 
@@ -290,7 +290,7 @@ public sealed class CheckTests
 
         public Task SetStopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct) => throw new NotSupportedException();
 
-        public Task<HeldInstance?> HoldAsync(InstanceId instance, TimeSpan longest, CancellationToken ct) => throw new NotSupportedException();
+        public Task<FrozenInstance?> FreezeAsync(InstanceId instance, TimeSpan timeout, CancellationToken ct) => throw new NotSupportedException();
 
         public Task ForgetAsync(InstanceId instance, long run, CancellationToken ct) => throw new NotSupportedException();
 

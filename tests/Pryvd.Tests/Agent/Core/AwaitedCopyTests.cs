@@ -9,12 +9,12 @@ public sealed class AwaitedCopyTests
     {
         var world = new World { DataLost = true };
         var rollback = new RollbackData(DataVersion: 1, Copy: null, ReturnTo: 0);
-        world.Order(Make.Core0, (_, index) => Make.Assignment(Make.Core0, index) with { Wanted = false, Rollback = rollback });
-        world.Live(5_000);
+        world.Assign(Make.Core0, (_, index) => Make.Assignment(Make.Core0, index) with { Wanted = false, Rollback = rollback });
+        world.RunFor(5_000);
         Assert.Equal(InstanceState.DataLost, world.Status(Make.Core0)!.State);
 
         world.DataLost = false;
-        world.Live(120_000);
+        world.RunFor(120_000);
         Assert.Equal(InstanceState.Stopped, world.Status(Make.Core0)!.State);
         Assert.Empty(world.Starts);
     }

@@ -18,8 +18,8 @@ public sealed class ConfiguredInstanceTests
     [Fact]
     public void An_instance_starts_with_the_variables_that_its_command_and_environment_name()
     {
-        var world = Given(Of("mail.example"));
-        world.Live(2_000);
+        var world = CreateWorld(WithHost("mail.example"));
+        world.RunFor(2_000);
 
         var start = Assert.Single(world.Starts);
         Assert.Equal(["/bin/core", "--smtp", "smtp://mail.example:25", "--host=mail.example"], start.Command);
@@ -33,8 +33,8 @@ public sealed class ConfiguredInstanceTests
     [InlineData("$${X}$")]
     public void A_value_is_text_whatever_it_looks_like(string value)
     {
-        var world = Given(Of(value));
-        world.Live(2_000);
+        var world = CreateWorld(WithHost(value));
+        world.RunFor(2_000);
         Assert.Equal($"smtp://{value}:25", world.Starts[0].Environment["SMTP"]);
         Assert.Equal($"--host={value}", world.Starts[0].Command[^1]);
     }
@@ -42,119 +42,119 @@ public sealed class ConfiguredInstanceTests
     [Fact]
     public void An_instance_fails_and_says_why_until_its_variables_are_set()
     {
-        var world = Given(order => Of("")(order) with { Problem = "variable smtp.host is not set" });
-        world.Live(60_000);
+        var world = CreateWorld(assignment => WithHost("")(assignment) with { Error = "variable smtp.host is not set" });
+        world.RunFor(60_000);
         Assert.Empty(world.Starts);
         Assert.Equal((InstanceState.Failed, "variable smtp.host is not set"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
 
-        world.ConfigurationOf = Of("mail.example");
+        world.ConfigurationOf = WithHost("mail.example");
         world.ConfigureAll();
-        world.Live(1);
+        world.RunFor(1);
         Assert.Single(world.Starts);
     }
 
     [Fact]
-    public void A_start_that_failed_is_told_as_the_component_file_has_it()
+    public void A_start_error_shows_variable_references_instead_of_their_values()
     {
-        var world = Given(order => Of("mail.example")(order) with { Secrets = new Dictionary<string, string> { ["\"hush-hush\""] = "var.key" } });
-        (world.CanStart, world.StartFault) = (false, order => $"there is no {order.Command[^1]}, with hush-hush");
-        world.Live(5_000);
+        var world = CreateWorld(assignment => WithHost("mail.example")(assignment) with { Secrets = new Dictionary<string, string> { ["\"hush-hush\""] = "var.key" } });
+        (world.CanStart, world.StartFault) = (false, assignment => $"there is no {assignment.Command[^1]}, with hush-hush");
+        world.RunFor(5_000);
         Assert.Contains("there is no --host=${var.smtp.host}, with ${var.key}", world.Status(Core0)!.Detail, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_run_goes_on_while_its_new_version_cannot_be_configured()
+    public void A_run_continues_while_its_new_version_cannot_be_configured()
     {
-        var world = Given(Of("mail.example"));
-        world.Live(2_000);
+        var world = CreateWorld(WithHost("mail.example"));
+        world.RunFor(2_000);
 
-        world.ConfigurationOf = order => Of("")(order) with { Problem = "variable smtp.port is not set" };
+        world.ConfigurationOf = assignment => WithHost("")(assignment) with { Error = "variable smtp.port is not set" };
         var next = Spec with { Command = [.. Spec.Command, "${var.smtp.port}"] };
-        world.Order(Core0, (old, _) => old! with { Spec = next, SpecVersion = 2, RunVersion = 2 });
-        world.Live(60_000);
+        world.Assign(Core0, (old, _) => old! with { Spec = next, SpecVersion = 2, RunVersion = 2 });
+        world.RunFor(60_000);
         Assert.Single(world.Starts);
         Assert.Equal(InstanceState.Healthy, world.Status(Core0)!.State);
         Assert.Contains("variable smtp.port is not set", world.Status(Core0)!.Detail, StringComparison.Ordinal);
 
-        world.ConfigurationOf = Of("mail.example");
+        world.ConfigurationOf = WithHost("mail.example");
         world.ConfigureAll();
-        world.Live(2_000);
+        world.RunFor(2_000);
         Assert.Equal(2, world.Starts.Count);
     }
 
     [Fact]
     public void Nothing_starts_before_its_variables_were_read()
     {
-        var world = Given(_ => null);
-        world.Live(60_000);
+        var world = CreateWorld(_ => null);
+        world.RunFor(60_000);
         Assert.Empty(world.Starts);
     }
 
     [Fact]
-    public void A_running_instance_is_told_of_each_changed_file_once()
+    public void A_running_instance_is_notified_of_each_changed_file_once()
     {
-        var world = Given(Marked(("a.conf", "1"), ("b.conf", "1")), WithFiles);
-        world.Live(5_000);
-        Assert.Empty(world.Told);
+        var world = CreateWorld(WithHashes(("a.conf", "1"), ("b.conf", "1")), WithFiles);
+        world.RunFor(5_000);
+        Assert.Empty(world.Notified);
 
-        world.ConfigurationOf = Marked(("a.conf", "2"), ("b.conf", "1"));
+        world.ConfigurationOf = WithHashes(("a.conf", "2"), ("b.conf", "1"));
         world.ConfigureAll();
-        world.Live(5_000);
-        Assert.Equal(["a.conf"], world.Told);
+        world.RunFor(5_000);
+        Assert.Equal(["a.conf"], world.Notified);
         Assert.Single(world.Starts);
     }
 
     [Fact]
-    public void A_file_that_changes_while_the_instance_starts_is_told_once_it_is_ready()
+    public void An_instance_is_notified_of_a_file_change_during_its_start_once_it_is_ready()
     {
-        var world = Given(Marked(("a.conf", "1"), ("b.conf", "1")), WithFiles);
-        world.Live(100);
-        world.ConfigurationOf = Marked(("a.conf", "2"), ("b.conf", "1"));
+        var world = CreateWorld(WithHashes(("a.conf", "1"), ("b.conf", "1")), WithFiles);
+        world.RunFor(100);
+        world.ConfigurationOf = WithHashes(("a.conf", "2"), ("b.conf", "1"));
         world.ConfigureAll();
         Assert.Equal(InstanceState.Starting, world.Status(Core0)!.State);
-        Assert.Empty(world.Told);
+        Assert.Empty(world.Notified);
 
-        world.Live(2_000);
-        Assert.Equal(["a.conf"], world.Told);
+        world.RunFor(2_000);
+        Assert.Equal(["a.conf"], world.Notified);
     }
 
     [Fact]
-    public void A_file_that_changes_while_the_daemon_is_away_is_told_when_it_is_back()
+    public void An_instance_is_notified_of_a_file_change_while_the_daemon_was_down_when_it_is_back()
     {
-        var world = Given(Marked(("a.conf", "1"), ("b.conf", "1")), WithFiles);
-        world.Live(5_000);
-        world.ConfigurationOf = Marked(("a.conf", "1"), ("b.conf", "2"));
+        var world = CreateWorld(WithHashes(("a.conf", "1"), ("b.conf", "1")), WithFiles);
+        world.RunFor(5_000);
+        world.ConfigurationOf = WithHashes(("a.conf", "1"), ("b.conf", "2"));
         world.RestartDaemon();
-        world.Live(5_000);
-        Assert.Equal(["b.conf"], world.Told);
+        world.RunFor(5_000);
+        Assert.Equal(["b.conf"], world.Notified);
     }
 
     [Fact]
-    public void A_file_that_could_not_be_told_is_in_the_status()
+    public void A_failed_reload_notification_is_shown_in_the_status()
     {
-        var world = Given(Marked(("a.conf", "1"), ("b.conf", "1")), WithFiles);
-        world.Live(5_000);
-        (world.TellFault, world.ConfigurationOf) = ("nginx says no", Marked(("a.conf", "2"), ("b.conf", "1")));
+        var world = CreateWorld(WithHashes(("a.conf", "1"), ("b.conf", "1")), WithFiles);
+        world.RunFor(5_000);
+        (world.NotifyFault, world.ConfigurationOf) = ("nginx says no", WithHashes(("a.conf", "2"), ("b.conf", "1")));
         world.ConfigureAll();
-        world.Live(5_000);
+        world.RunFor(5_000);
         Assert.Equal((InstanceState.Healthy, "nginx says no"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
-        Assert.Single(world.Told);
+        Assert.Single(world.Notified);
     }
 
     [Fact]
-    public void What_only_a_start_reads_restarts_nothing_by_itself_but_the_status_says_so()
+    public void A_change_that_needs_a_restart_is_shown_in_the_status_but_restarts_nothing()
     {
-        var world = Given(Marked(("", "1")));
-        world.Live(5_000);
-        world.ConfigurationOf = Marked(("", "2"));
+        var world = CreateWorld(WithHashes(("", "1")));
+        world.RunFor(5_000);
+        world.ConfigurationOf = WithHashes(("", "2"));
         world.ConfigureAll();
         world.RestartDaemon();
-        world.Live(60_000);
+        world.RunFor(60_000);
         Assert.Single(world.Starts);
-        Assert.Equal((InstanceState.Healthy, StatusNote.RestartAwaited.Sentence()), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+        Assert.Equal((InstanceState.Healthy, StatusReason.RestartAwaited.Sentence()), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
 
-        world.Order(Core0, (old, index) => old! with { Restart = index });
-        world.Live(5_000);
+        world.Assign(Core0, (old, index) => old! with { Restart = index });
+        world.RunFor(5_000);
         Assert.Equal(2, world.Starts.Count);
         Assert.Equal("", world.Status(Core0)!.Detail);
     }
@@ -162,21 +162,21 @@ public sealed class ConfiguredInstanceTests
     [Fact]
     public void A_run_is_not_stopped_for_a_restart_that_could_not_start_it_again()
     {
-        var world = Given(Of("mail.example"));
-        world.Live(2_000);
-        world.ConfigurationOf = order => Of("")(order) with { Problem = "variable smtp.host is not set" };
+        var world = CreateWorld(WithHost("mail.example"));
+        world.RunFor(2_000);
+        world.ConfigurationOf = assignment => WithHost("")(assignment) with { Error = "variable smtp.host is not set" };
         world.ConfigureAll();
-        world.Order(Core0, (old, index) => old! with { Restart = index });
-        world.Live(5_000);
+        world.Assign(Core0, (old, index) => old! with { Restart = index });
+        world.RunFor(5_000);
         world.RestartDaemon();
-        world.Live(60_000);
+        world.RunFor(60_000);
         Assert.Single(world.Starts);
         Assert.NotNull(world.Run(Core0));
-        Assert.Equal((InstanceState.Healthy, StatusNotes.NotAgain + "variable smtp.host is not set"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+        Assert.Equal((InstanceState.Healthy, StatusReasons.CannotRestart + "variable smtp.host is not set"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
 
-        world.ConfigurationOf = Of("other.example");
+        world.ConfigurationOf = WithHost("other.example");
         world.ConfigureAll();
-        world.Live(5_000);
+        world.RunFor(5_000);
         Assert.Equal(2, world.Starts.Count);
     }
 
@@ -185,22 +185,22 @@ public sealed class ConfiguredInstanceTests
         Files = [.. new[] { "a.conf", "b.conf" }.Select(path => new FileSpec(path, "", FileSpec.DefaultMode, null, FileChange.Signal, "SIGHUP", []))],
     };
 
-    private static Func<Assignment, Configuration> Marked(params (string Path, string Mark)[] marks) => order => Of("")(order) with
+    private static Func<Assignment, Configuration> WithHashes(params (string Path, string Mark)[] hashes) => assignment => WithHost("")(assignment) with
     {
-        Marks = marks.ToImmutableSortedDictionary(mark => mark.Path, mark => mark.Mark, StringComparer.Ordinal),
+        ContentHashes = hashes.ToImmutableSortedDictionary(hash => hash.Path, hash => hash.Mark, StringComparer.Ordinal),
     };
 
-    private static Func<Assignment, Configuration> Of(string host) => order => new Configuration
+    private static Func<Assignment, Configuration> WithHost(string host) => assignment => new Configuration
     {
-        Generation = order.Generation,
-        SpecVersion = order.SpecVersion,
+        Generation = assignment.Generation,
+        SpecVersion = assignment.SpecVersion,
         Values = new Dictionary<string, string> { ["var.smtp.host"] = host, ["var.smtp.port"] = "25" },
     };
 
-    private static World Given(Func<Assignment, Configuration?> configuration, ComponentSpec? spec = null)
+    private static World CreateWorld(Func<Assignment, Configuration?> configuration, ComponentSpec? spec = null)
     {
         var world = new World { ConfigurationOf = configuration };
-        world.Order(Core0, (_, index) => Make.Assignment(Core0, index, spec ?? Spec));
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, spec ?? Spec));
         return world;
     }
 }

@@ -26,7 +26,7 @@ public sealed class LoginTests
     }
 
     [Fact]
-    public void The_language_is_the_machines_and_a_component_may_choose_another()
+    public void The_locale_defaults_to_that_of_the_machine_and_a_component_may_override_it()
     {
         using var folder = new TemporaryFolder();
         File.WriteAllText(folder.In("locale"), "# made by an installer\nLANG=\"de_DE.UTF-8\"\nLC_TIME=en_GB.UTF-8\nLANGUAGE=\nPATH=/evil\n");
@@ -36,10 +36,10 @@ public sealed class LoginTests
         Assert.Equal("C.UTF-8", LoginLocale.Read([folder.In("nowhere")])["LANG"]);
 
         var self = new AgentSelf(new NodeId("n"), "run", "n1", "dc1", "10.0.0.1", "/s", new AgentPaths("/data")) { User = "operator", Locale = locale };
-        var plain = StartOrders.EnvironmentOf(Make.Assignment(Make.Core0, 1), self, Epoch.First, Configuration.None);
+        var plain = StartRequestBuilder.EnvironmentOf(Make.Assignment(Make.Core0, 1), self, Epoch.First, Configuration.None);
         Assert.Equal(("de_DE.UTF-8", "operator", "operator"), (plain["LANG"], plain["USER"], plain["LOGNAME"]));
         var own = Make.Spec("core") with { User = "postgres", Environment = new Dictionary<string, string> { ["LANG"] = "C" } };
-        var chosen = StartOrders.EnvironmentOf(Make.Assignment(Make.Core0, 1, own), self, Epoch.First, Configuration.None);
+        var chosen = StartRequestBuilder.EnvironmentOf(Make.Assignment(Make.Core0, 1, own), self, Epoch.First, Configuration.None);
         Assert.Equal(("C", "postgres"), (chosen["LANG"], chosen["USER"]));
     }
 

@@ -9,15 +9,15 @@ public sealed class LostHomeTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Invariant_11_a_home_that_is_taken_away_from_a_stopped_or_crashed_instance_is_lost_until_it_has_data_again(bool isStopped)
+    public void Invariant_11_a_stopped_or_crashed_instance_whose_home_is_removed_is_data_lost_until_the_data_is_back(bool isStopped)
     {
         var world = Make.Running();
         if (isStopped)
         {
-            world.Order(Make.Core0, (old, _) => old! with { Wanted = false });
-            world.Live(5_000);
+            world.Assign(Make.Core0, (old, _) => old! with { Wanted = false });
+            world.RunFor(5_000);
             world.DataLost = true;
-            world.Order(Make.Core0, (old, _) => old! with { Wanted = true });
+            world.Assign(Make.Core0, (old, _) => old! with { Wanted = true });
         }
         else
         {
@@ -25,24 +25,24 @@ public sealed class LostHomeTests
             world.Crash(world.Run(Make.Core0)!, 1);
         }
 
-        world.Live(60_000);
+        world.RunFor(60_000);
         Assert.Single(world.Starts);
         Assert.Equal(InstanceState.DataLost, world.Status(Make.Core0)!.State);
 
         world.DataLost = false;
-        world.Hear(new AgentEvent.FolderChanged(Make.Core0));
-        world.DoAll();
+        world.Deliver(new AgentEvent.FolderChanged(Make.Core0));
+        world.RunAllEffects();
         Assert.Equal(2, world.Starts.Count);
     }
 
     [Fact]
-    public void Invariant_11_a_home_that_comes_back_by_itself_is_found()
+    public void Invariant_11_a_home_that_reappears_is_detected()
     {
         var world = new World { DataLost = true };
-        world.Order(Make.Core0, (_, index) => Make.Assignment(Make.Core0, index) with { HomeMade = true });
-        world.Live(600_000);
+        world.Assign(Make.Core0, (_, index) => Make.Assignment(Make.Core0, index) with { HomeMade = true });
+        world.RunFor(600_000);
         world.DataLost = false;
-        world.Live(61_000);
+        world.RunFor(61_000);
 
         Assert.Single(world.Starts);
     }
@@ -54,44 +54,44 @@ public sealed class LostHomeTests
     public void Invariant_11_data_that_a_job_has_brought_becomes_the_home_also_while_the_instance_is_stopped()
     {
         var world = new World();
-        world.Order(Make.Core0, (_, index) => Make.Assignment(Make.Core0, index) with { Wanted = false, HomeMade = true, HomeJob = 3 });
-        world.Live(5_000);
-        Assert.Equal(3, Assert.Single(world.FoldersMade).HomeJob);
+        world.Assign(Make.Core0, (_, index) => Make.Assignment(Make.Core0, index) with { Wanted = false, HomeMade = true, HomeJob = 3 });
+        world.RunFor(5_000);
+        Assert.Equal(3, Assert.Single(world.FoldersCreated).HomeJob);
         Assert.Equal(InstanceState.Stopped, world.Status(Make.Core0)!.State);
 
-        world.Order(Make.Core0, (old, _) => old! with { Wanted = true });
-        world.Live(5_000);
+        world.Assign(Make.Core0, (old, _) => old! with { Wanted = true });
+        world.RunFor(5_000);
         Assert.Single(world.Starts);
     }
 
     [Fact]
-    public void A_leader_is_told_once_which_data_is_here_and_a_new_one_at_once()
+    public void The_list_of_homes_is_reported_once_and_again_immediately_to_a_new_leader()
     {
         var world = new World();
-        world.Live(5_000);
-        world.Hear(new AgentEvent.Measured(NodeMeasure.Unknown with { Homes = new HomeList(7, [Make.Core0]) }));
-        world.Live(5_000);
+        world.RunFor(5_000);
+        world.Deliver(new AgentEvent.Measured(NodeMeasure.Unknown with { Homes = new HomeList(7, [Make.Core0]) }));
+        world.RunFor(5_000);
         Assert.Single(world.Reports, report => report.Homes.Count > 0);
         Assert.Equal([Make.Core0], world.LeaderHomes.Instances);
 
         world.LeaderHomes = HomeList.Empty;
         var before = world.Reports.Count;
-        world.Live(1_100);
+        world.RunFor(1_100);
         Assert.Equal([Make.Core0], world.LeaderHomes.Instances);
         Assert.InRange(world.Reports.Count - before, 2, 3);
 
-        world.Hear(new AgentEvent.Measured(NodeMeasure.Unknown));
-        world.Live(2_000);
+        world.Deliver(new AgentEvent.Measured(NodeMeasure.Unknown));
+        world.RunFor(2_000);
         Assert.Empty(world.LeaderHomes.Instances);
     }
 
     [Fact]
-    public void A_leader_of_an_older_version_which_takes_no_homes_hears_no_more_often()
+    public void An_older_leader_that_ignores_the_list_of_homes_gets_no_extra_reports()
     {
-        var world = new World { TakesHomes = false };
-        world.Hear(new AgentEvent.Measured(NodeMeasure.Unknown with { Homes = new HomeList(7, [Make.Core0]) }));
+        var world = new World { LeaderAcceptsHomes = false };
+        world.Deliver(new AgentEvent.Measured(NodeMeasure.Unknown with { Homes = new HomeList(7, [Make.Core0]) }));
         var before = world.Reports.Count;
-        world.Live(10_000);
+        world.RunFor(10_000);
         Assert.InRange(world.Reports.Count - before, 9, 12);
     }
 
@@ -99,15 +99,15 @@ public sealed class LostHomeTests
     public void Invariant_11_a_daemon_that_has_just_started_does_not_say_that_there_is_no_data()
     {
         var world = new World();
-        world.Hear(new AgentEvent.Measured(NodeMeasure.Unknown with { Homes = new HomeList(7, [Make.Core0]) }));
-        world.Live(2_000);
+        world.Deliver(new AgentEvent.Measured(NodeMeasure.Unknown with { Homes = new HomeList(7, [Make.Core0]) }));
+        world.RunFor(2_000);
 
         world.RestartDaemon();
-        world.Live(2_000);
+        world.RunFor(2_000);
         Assert.False(world.LeaderHomes.IsKnown);
 
-        world.Hear(new AgentEvent.Measured(NodeMeasure.Unknown with { Homes = new HomeList(7, [Make.Core0]) }));
-        world.Live(2_000);
+        world.Deliver(new AgentEvent.Measured(NodeMeasure.Unknown with { Homes = new HomeList(7, [Make.Core0]) }));
+        world.RunFor(2_000);
         Assert.Equal([Make.Core0], world.LeaderHomes.Instances);
     }
 }

@@ -37,8 +37,8 @@ internal static class Make
     public static World Running(ComponentSpec? spec = null)
     {
         var world = new World();
-        world.Order(Core0, (_, index) => Assignment(Core0, index, spec));
-        world.Live(2_000);
+        world.Assign(Core0, (_, index) => Assignment(Core0, index, spec));
+        world.RunFor(2_000);
         Assert.Equal(InstanceState.Healthy, world.Status(Core0)!.State);
         return world;
     }

@@ -16,7 +16,7 @@ public sealed class PartsProperties
     private static readonly string[][] Versions = [[], ["a", "b"], ["b", "c"], ["c"]];
 
     [Fact]
-    public void Versions_never_mix_and_what_has_stopped_does_not_run() => Prop.ForAll(
+    public void Versions_never_mix_and_an_instance_reported_as_stopped_has_no_running_part() => Prop.ForAll(
         Gen.Two(Gen.Choose(0, 10_000)).ArrayOf(120).ToArbitrary(), choices =>
         {
             var world = new World();
@@ -25,14 +25,14 @@ public sealed class PartsProperties
             {
                 var before = world.Starts.Count;
                 Act(world, what % 20, with);
-                HoldsInvariants(world, before);
+                AssertInvariants(world, before);
             }
 
             world.IsBusy = false;
-            (world.LeaderIsThere, world.CanStart) = (true, true);
+            (world.HasLeader, world.CanStart) = (true, true);
             world.Apply();
-            world.Live(200_000);
-            var wanted = world.Orders.Values.Where(order => order.Wanted).SelectMany(PartOrders.Of).Select(order => (order.Instance, order.Generation, order.RunVersion, order.Restart)).Order();
+            world.RunFor(200_000);
+            var wanted = world.Assignments.Values.Where(assignment => assignment.Wanted).SelectMany(PartAssignments.For).Select(assignment => (assignment.Instance, assignment.Generation, assignment.RunVersion, assignment.Restart)).Order();
             Assert.Equal(wanted, world.Alive.Select(run => (run.Instance, run.Generation, run.SpecVersion, run.Restart)).Order());
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(100));
 
@@ -40,23 +40,23 @@ public sealed class PartsProperties
     {
         switch (what)
         {
-            case < 7: world.Do(with); break;
-            case 7: world.Order(Core0, (_, index) => Make.Assignment(Core0, index, Spec(with))); break;
-            case 8 when with % 4 == 0: world.Order(Core0, (_, _) => null); break;
+            case < 7: world.RunEffect(with); break;
+            case 7: world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, Spec(with))); break;
+            case 8 when with % 4 == 0: world.Assign(Core0, (_, _) => null); break;
             case 8 or 9: Change(world, (old, _) => old with { SpecVersion = old.SpecVersion + 1, RunVersion = old.SpecVersion + 1, Spec = Spec(with) }); break;
             case 10: Change(world, (old, index) => old with { Restart = index }); break;
             case 11 or 12: Change(world, (old, _) => old with { Wanted = !old.Wanted }); break;
             case 13 when world.Alive.ToList() is { Count: > 0 } alive: world.Crash(alive[with % alive.Count], with % 3); break;
-            case 14: world.Hear(new AgentEvent.DriverFailed("gone")); break;
+            case 14: world.Deliver(new AgentEvent.DriverFailed("gone")); break;
             case 15: world.RestartDaemon(); break;
-            case 16: world.LeaderIsThere = with % 3 > 0; break;
+            case 16: world.HasLeader = with % 3 > 0; break;
             case 17: world.IsBusy = !world.IsBusy; break;
-            case 18: world.Pass(with % 500); break;
-            default: world.Live(with % 3_000); break;
+            case 18: world.AdvanceTime(with % 500); break;
+            default: world.RunFor(with % 3_000); break;
         }
     }
 
-    private static void HoldsInvariants(World world, int before)
+    private static void AssertInvariants(World world, int before)
     {
         Assert.All(world.Alive.GroupBy(run => run.Instance), runs => Assert.Single(runs));
         if (world.Starts.Count > before)
@@ -64,22 +64,22 @@ public sealed class PartsProperties
             Assert.True(world.Alive.Select(run => (run.Generation, run.SpecVersion)).Distinct().Count() <= 1);
         }
 
-        if (world.Orders.GetValueOrDefault(Core0) is { Wanted: false } order && IsStopped(world, order))
+        if (world.Assignments.GetValueOrDefault(Core0) is { Wanted: false } assignment && IsStopped(world, assignment))
         {
             Assert.Empty(world.Alive);
         }
     }
 
     /// <summary>Returns true if a leader would consider the instance stopped.</summary>
-    private static bool IsStopped(World world, Assignment order)
+    private static bool IsStopped(World world, Assignment assignment)
     {
         var status = world.State().Recorded.Values.FirstOrDefault();
         return world.Reports.LastOrDefault() is { } report && status is null or { State: InstanceState.Stopped }
-            && report.Applied >= Math.Max(order.Changed.Value, status?.Changed.Value ?? 0) && report.Statuses.Count == 0 && report.Claims.Count == 0;
+            && report.Applied >= Math.Max(assignment.Changed.Value, status?.Changed.Value ?? 0) && report.Statuses.Count == 0 && report.Claims.Count == 0;
     }
 
     private static void Change(World world, Func<Assignment, long, Assignment> change) =>
-        world.Order(Core0, (old, index) => old is null ? null : change(old, index) with { Changed = new LogIndex(index) });
+        world.Assign(Core0, (old, index) => old is null ? null : change(old, index) with { Changed = new LogIndex(index) });
 
     private static ComponentSpec Spec(int with) => Make.Spec("core", leased: with % 2 == 0) with
     {

@@ -13,17 +13,17 @@ public sealed class PartsTests
     private static readonly InstanceId Core0 = Make.Core0;
 
     [Fact]
-    public void Each_waits_for_those_that_it_names_and_the_instance_is_healthy_when_all_are()
+    public void Each_part_waits_for_its_dependencies_and_the_instance_is_healthy_when_all_parts_are()
     {
         var world = new World();
-        world.Order(Core0, (_, index) => Make.Assignment(Core0, index, App()));
-        world.Live(10_000);
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, App()));
+        world.RunFor(10_000);
 
         Assert.Equal(["core/0/db", "core/0/setup"], world.Starts.Select(start => start.Instance.ToString()));
         Assert.Contains("web: waits until setup is done", Recorded(world).Detail, StringComparison.Ordinal);
 
         world.Crash(world.Run(Part("setup"))!, 0);
-        world.Live(10_000);
+        world.RunFor(10_000);
         Assert.Equal("core/0/web", world.Starts[^1].Instance.ToString());
         Assert.Equal((InstanceState.Healthy, ""), Recorded(world));
         Assert.Equal(3, world.Starts.Count);
@@ -34,34 +34,34 @@ public sealed class PartsTests
     {
         var app = App() with { Parts = [.. App().Parts.Where(part => part.Name != "web").Select(part => part with { Checks = [RunOnce.Check] })] };
         var world = new World();
-        world.Order(Core0, (_, index) => Make.Assignment(Core0, index, app));
-        world.Live(5_000);
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, app));
+        world.RunFor(5_000);
         world.Crash(world.Run(Part("setup"))!, 0);
-        world.Live(5_000);
+        world.RunFor(5_000);
         Assert.Equal(InstanceState.Healthy, Recorded(world).State);
 
         world.Crash(world.Run(Part("db"))!, 0);
-        world.Live(60_000);
-        Assert.Equal((InstanceState.Stopped, StatusNote.Done.Sentence()), Recorded(world));
+        world.RunFor(60_000);
+        Assert.Equal((InstanceState.Stopped, StatusReason.Done.Sentence()), Recorded(world));
         Assert.Equal(2, world.Starts.Count);
-        Assert.True(RunOnce.IsOf(app));
-        Assert.False(RunOnce.IsOf(App()));
+        Assert.True(RunOnce.AppliesTo(app));
+        Assert.False(RunOnce.AppliesTo(App()));
     }
 
     /// <summary>
     /// Invariant 7: without a report, the leader would consider the instance stopped and could assign it to another node.
     /// </summary>
     [Fact]
-    public void What_still_runs_of_a_former_order_is_reported_although_the_new_one_never_ran()
+    public void A_run_of_a_previous_assignment_is_reported_although_the_new_assignment_never_ran()
     {
         var world = Make.Running(Make.Spec("core"));
-        world.Order(Core0, (_, index) => Make.Assignment(Core0, index, Make.Spec("core")) with { Wanted = false });
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, Make.Spec("core")) with { Wanted = false });
         var before = world.Reports.Count;
         for (var position = 1; world.Reports.Count == before; position++)
         {
             Assert.InRange(position, 1, 10);
             Assert.True(world.Alive.Any());
-            world.Do(position);
+            world.RunEffect(position);
         }
 
         Assert.Single(world.Alive);
@@ -69,56 +69,56 @@ public sealed class PartsTests
     }
 
     [Fact]
-    public void They_stop_in_the_other_order_and_the_instance_has_stopped_when_all_have()
+    public void Parts_stop_in_reverse_order_and_the_instance_is_stopped_when_all_parts_are()
     {
         var world = Running();
-        world.Order(Core0, (held, _) => held! with { Wanted = false });
+        world.Assign(Core0, (current, _) => current! with { Wanted = false });
         while (world.Run(Part("web")) is not null)
         {
             Assert.NotNull(world.Run(Part("db")));
             Assert.NotEqual(InstanceState.Stopped, Recorded(world).State);
-            Assert.True(world.Do(0) || Pass(world));
+            Assert.True(world.RunEffect(0) || Pass(world));
         }
 
-        world.Live(5_000);
+        world.RunFor(5_000);
         Assert.Empty(world.Alive);
         Assert.Equal(InstanceState.Stopped, Recorded(world).State);
     }
 
     /// <summary>Otherwise the leader never considers the instance stopped, and it can never be deleted or moved.</summary>
     [Fact]
-    public void All_is_told_of_an_instance_that_stops_after_an_update_of_one_of_its_parts()
+    public void The_stop_of_an_instance_is_fully_reported_after_an_update_of_one_part()
     {
         var world = Running();
-        world.Order(Core0, (held, _) => held! with { Spec = App("/bin/other"), SpecVersion = 2, RunVersion = 2, Unchanged = RunPart.Unchanged(held, App("/bin/other"), 2) });
-        world.Live(20_000);
-        world.Order(Core0, (held, _) => held! with { Wanted = false });
-        world.Live(10_000);
+        world.Assign(Core0, (current, _) => current! with { Spec = App("/bin/other"), SpecVersion = 2, RunVersion = 2, Unchanged = RuntimeSpec.UnchangedParts(current, App("/bin/other"), 2) });
+        world.RunFor(20_000);
+        world.Assign(Core0, (current, _) => current! with { Wanted = false });
+        world.RunFor(10_000);
         Assert.Equal(InstanceState.Stopped, Recorded(world).State);
         Assert.Empty(world.Reports[^1].Statuses);
     }
 
     /// <summary>Container engines take about a second to report a container's exit status.</summary>
     [Fact]
-    public void Nobody_waits_for_the_word_of_an_engine_about_a_program_that_has_ended()
+    public void The_next_part_is_stopped_without_waiting_for_the_engine_to_report_an_exit()
     {
         var core = Running().Core;
-        var (web, db) = (core.Instances.First(facts => facts.Instance == Part("web")).Current!, core.Instances.First(facts => facts.Instance == Part("db")).Current!);
-        var held = core.Instances.First().Order!.Whole! with { Wanted = false, Changed = new LogIndex(1_000) };
-        var orders = Orders.None with { Epoch = Epoch.First, Applied = new LogIndex(1_000), Known = true, Mine = PartOrders.Of(held).ToImmutableSortedDictionary(part => part.Instance, part => part) };
-        Assert.DoesNotContain(core.Step(new AgentEvent.OrdersChanged(orders), 1_000_000), effect => effect is AgentEffect.Stop stop && stop.Run == db.Run);
-        Assert.Contains(core.Step(new AgentEvent.RunChanged(web with { ProgramEnded = true }), 1_000_000), effect => effect is AgentEffect.Stop stop && stop.Run == db.Run);
+        var (web, db) = (core.Instances.First(instance => instance.Instance == Part("web")).Current!, core.Instances.First(instance => instance.Instance == Part("db")).Current!);
+        var current = core.Instances.First().Assignment!.Parent! with { Wanted = false, Changed = new LogIndex(1_000) };
+        var assignments = NodeAssignments.None with { Epoch = Epoch.First, Applied = new LogIndex(1_000), IsNodeKnown = true, Mine = PartAssignments.For(current).ToImmutableSortedDictionary(part => part.Instance, part => part) };
+        Assert.DoesNotContain(core.Step(new AgentEvent.AssignmentsChanged(assignments), 1_000_000), effect => effect is AgentEffect.Stop stop && stop.Run == db.Run);
+        Assert.Contains(core.Step(new AgentEvent.RunChanged(web with { HasProcessExited = true }), 1_000_000), effect => effect is AgentEffect.Stop stop && stop.Run == db.Run);
     }
 
     [Fact]
-    public void One_that_crashes_is_started_again_alone()
+    public void Only_the_part_that_crashes_is_restarted()
     {
         var world = Running();
         world.Crash(world.Run(Part("db"))!, 1);
-        world.Live(100);
+        world.RunFor(100);
         Assert.Contains("db: it exited with code 1", Recorded(world).Detail, StringComparison.Ordinal);
 
-        world.Live(10_000);
+        world.RunFor(10_000);
         Assert.Equal("core/0/db", world.Starts[^1].Instance.ToString());
         Assert.Equal(4, world.Starts.Count);
         Assert.Equal(InstanceState.Healthy, Recorded(world).State);
@@ -128,34 +128,34 @@ public sealed class PartsTests
     /// The cluster stores one status for all parts. After a daemon restart, each part recovers its own state from that status.
     /// </summary>
     [Fact]
-    public void One_that_waits_for_another_that_gave_up_has_not_given_up_and_the_status_names_each_once()
+    public void A_part_that_waits_for_a_failed_part_has_not_failed_and_the_status_names_each_part_once()
     {
         var once = new ComponentSpec { Name = "migration", Count = 1, Command = ["/bin/once"], Checks = [RunOnce.Check], Restart = RestartPolicy.Default with { Retries = 0 } };
         var seed = once with { Name = "seed", After = new Dictionary<string, PartStage> { ["migration"] = PartStage.Done } };
         var world = new World();
-        world.Order(Core0, (_, index) => Make.Assignment(Core0, index, App() with { Parts = [once, seed, App().Parts[1]] }));
-        world.Live(5_000);
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, App() with { Parts = [once, seed, App().Parts[1]] }));
+        world.RunFor(5_000);
         world.Crash(world.Run(Part("migration"))!, 4);
-        world.Live(5_000);
-        var said = (InstanceState.GaveUp, "migration: it exited with code 4; seed: waits until migration is done");
-        Assert.Equal(said, Recorded(world));
+        world.RunFor(5_000);
+        var expected = (InstanceState.GaveUp, "migration: it exited with code 4; seed: waits until migration is done");
+        Assert.Equal(expected, Recorded(world));
 
         world.Crash(world.Run(Part("db"))!, 1);
-        world.Live(20_000);
-        Assert.Equal(said, Recorded(world));
+        world.RunFor(20_000);
+        Assert.Equal(expected, Recorded(world));
 
         world.RestartDaemon();
-        world.Live(20_000);
-        Assert.Equal(said, Recorded(world));
+        world.RunFor(20_000);
+        Assert.Equal(expected, Recorded(world));
         Assert.Single(world.Starts, start => start.Instance.Part != "db");
     }
 
     [Fact]
-    public void One_that_somebody_wants_to_restart_does_so_alone_and_once()
+    public void A_requested_restart_of_a_part_restarts_only_that_part_once()
     {
         var world = Running();
-        world.Hear(new AgentEvent.RestartAsked(Part("db")));
-        world.Live(20_000);
+        world.Deliver(new AgentEvent.RestartRequested(Part("db")));
+        world.RunFor(20_000);
 
         Assert.Equal(["core/0/db"], world.Starts.Skip(3).Select(start => start.Instance.ToString()));
         Assert.Equal(InstanceState.Healthy, Recorded(world).State);
@@ -164,7 +164,7 @@ public sealed class PartsTests
 
     /// <summary>Adding workers neither adds a database nor restarts it.</summary>
     [Fact]
-    public void Several_programs_of_a_part_come_and_go_while_all_others_run_on()
+    public void Scaling_a_part_does_not_restart_the_other_parts()
     {
         var world = Running();
         Scale(3);
@@ -172,7 +172,7 @@ public sealed class PartsTests
         Assert.Equal((4, InstanceState.Healthy), (world.Alive.Count(), Recorded(world).State));
 
         world.Crash(world.Run(Part("web-2"))!, 1);
-        world.Live(10_000);
+        world.RunFor(10_000);
         Assert.Equal("core/0/web-2", world.Starts[^1].Instance.ToString());
 
         Scale(1);
@@ -182,27 +182,27 @@ public sealed class PartsTests
         void Scale(int count)
         {
             var app = App() with { Parts = [.. App().Parts.Select(part => part.Name == "web" ? part with { Count = count } : part)] };
-            Assert.Equal(RunPart.Of(App()), RunPart.Of(app));
-            world.Order(Core0, (held, _) => held! with { Spec = app, SpecVersion = held!.SpecVersion + 1 });
-            world.Live(10_000);
+            Assert.Equal(RuntimeSpec.Fingerprint(App()), RuntimeSpec.Fingerprint(app));
+            world.Assign(Core0, (current, _) => current! with { Spec = app, SpecVersion = current!.SpecVersion + 1 });
+            world.RunFor(10_000);
         }
     }
 
     [Fact]
-    public void One_that_uses_the_network_of_another_starts_again_with_it()
+    public void A_part_that_uses_the_network_of_another_part_restarts_with_it()
     {
         var world = new World();
         ComponentSpec vpn = new() { Name = "vpn", Count = 1, Command = ["vpn"], Image = new ImageSpec("vpn:1", "sha256:1", [ImageSpec.DefaultData]) };
-        world.Order(Core0, (_, index) => Make.Assignment(Core0, index, App() with { Parts = [vpn with { Name = "client", Network = "vpn" }, vpn, vpn with { Name = "other" }] }));
-        world.Live(10_000);
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, App() with { Parts = [vpn with { Name = "client", Network = "vpn" }, vpn, vpn with { Name = "other" }] }));
+        world.RunFor(10_000);
         Assert.Equal(["core/0/other", "core/0/vpn", "core/0/client"], world.Starts.Select(start => start.Instance.ToString()));
 
         world.RestartDaemon();
-        world.Live(5_000);
+        world.RunFor(5_000);
         Assert.Equal(3, world.Starts.Count);
 
         world.Crash(world.Run(Part("vpn"))!, 1);
-        world.Live(10_000);
+        world.RunFor(10_000);
         Assert.Equal(["core/0/vpn", "core/0/client"], world.Starts.Skip(3).Select(start => start.Instance.ToString()));
         Assert.Equal(3, world.Alive.Count());
         Assert.Equal(InstanceState.Healthy, Recorded(world).State);
@@ -211,66 +211,66 @@ public sealed class PartsTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Nothing_of_a_new_version_starts_before_all_of_the_former_one_has_ended(bool toOneProgram)
+    public void No_part_of_a_new_version_starts_before_all_parts_of_the_previous_one_have_exited(bool toSingleProgram)
     {
         var world = Running();
         var before = world.Starts.Count;
-        var next = toOneProgram ? Make.Spec("core") : App() with { Parts = [.. App().Parts.Skip(1), new ComponentSpec { Name = "new", Count = 1, Command = ["/bin/new"] }] };
-        world.Order(Core0, (held, _) => held! with { Spec = next, SpecVersion = 2, RunVersion = 2 });
+        var next = toSingleProgram ? Make.Spec("core") : App() with { Parts = [.. App().Parts.Skip(1), new ComponentSpec { Name = "new", Count = 1, Command = ["/bin/new"] }] };
+        world.Assign(Core0, (current, _) => current! with { Spec = next, SpecVersion = 2, RunVersion = 2 });
         for (var i = 0; i < 10_000 && world.Starts.Count == before; i++)
         {
-            _ = world.Do(i) || Pass(world);
+            _ = world.RunEffect(i) || Pass(world);
         }
 
         Assert.All(world.Alive, run => Assert.Equal(2, run.SpecVersion));
-        world.Live(10_000);
+        world.RunFor(10_000);
         Assert.All(world.Alive, run => Assert.Equal(2, run.SpecVersion));
         Assert.NotEmpty(world.Alive);
     }
 
     /// <summary>R14: a database part does not stop because another part has a new version.</summary>
     [Fact]
-    public void Those_that_a_new_version_leaves_as_they_are_run_on()
+    public void Parts_that_a_new_version_does_not_change_keep_running()
     {
         var world = Running();
         var db = world.Run(Part("db"))!.Run;
-        world.Order(Core0, (held, _) => held! with { Spec = App("/bin/other"), SpecVersion = 2, RunVersion = 2, Unchanged = RunPart.Unchanged(held, App("/bin/other"), 2) });
-        world.Live(10_000);
+        world.Assign(Core0, (current, _) => current! with { Spec = App("/bin/other"), SpecVersion = 2, RunVersion = 2, Unchanged = RuntimeSpec.UnchangedParts(current, App("/bin/other"), 2) });
+        world.RunFor(10_000);
         Assert.Equal(["core/0/web"], world.Starts.Skip(3).Select(start => start.Instance.ToString()));
         Assert.Equal((db, InstanceState.Healthy), (world.Run(Part("db"))!.Run, Recorded(world).State));
         Assert.Equal(2, world.State().Recorded[Part("web")].SpecVersion);
 
         // Roll back right after a daemon restart.
         world.RestartDaemon();
-        world.Order(Core0, (held, _) => held! with { Spec = App(), SpecVersion = 3, RunVersion = 1, Unchanged = RunPart.Unchanged(held, App(), 1) });
-        world.Live(10_000);
+        world.Assign(Core0, (current, _) => current! with { Spec = App(), SpecVersion = 3, RunVersion = 1, Unchanged = RuntimeSpec.UnchangedParts(current, App(), 1) });
+        world.RunFor(10_000);
         Assert.Equal(["core/0/web"], world.Starts.Skip(4).Select(start => start.Instance.ToString()));
         Assert.Equal((db, InstanceState.Healthy), (world.Run(Part("db"))!.Run, Recorded(world).State));
     }
 
     [Fact]
-    public void Only_those_that_read_a_changed_variable_start_again_with_it()
+    public void Only_parts_that_read_a_changed_variable_are_restarted()
     {
         var value = "1";
-        var world = new World { ConfigurationOf = order => new Configuration { Generation = order.Generation, SpecVersion = order.SpecVersion, Marks = Configuration.NoMarks.SetItem(Configuration.Start, order.Instance.Part == "web" ? value : "") } };
+        var world = new World { ConfigurationOf = assignment => new Configuration { Generation = assignment.Generation, SpecVersion = assignment.SpecVersion, ContentHashes = Configuration.NoHashes.SetItem(Configuration.StartKey, assignment.Instance.Part == "web" ? value : "") } };
         var app = App() with { Parts = [.. App().Parts.Take(2).Select(part => part with { After = new Dictionary<string, PartStage>(), Environment = new Dictionary<string, string> { ["WORD"] = $"${{var.{part.Name}.word}}" } })] };
-        world.Order(Core0, (_, index) => Make.Assignment(Core0, index, app));
-        world.Live(5_000);
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, app));
+        world.RunFor(5_000);
         value = "2";
         world.ConfigureAll();
-        world.Live(5_000);
-        Assert.Equal((InstanceState.Healthy, StatusNote.RestartAwaited.Sentence()), Recorded(world));
+        world.RunFor(5_000);
+        Assert.Equal((InstanceState.Healthy, StatusReason.RestartAwaited.Sentence()), Recorded(world));
 
-        world.Order(Core0, (held, index) => held! with { Restart = index, RestartsChanged = true });
-        world.Live(5_000);
+        world.Assign(Core0, (current, index) => current! with { Restart = index, RestartsChanged = true });
+        world.RunFor(5_000);
         world.RestartDaemon();
-        world.Live(5_000);
+        world.RunFor(5_000);
         Assert.Equal(["core/0/web"], world.Starts.Skip(2).Select(start => start.Instance.ToString()));
         Assert.Equal((InstanceState.Healthy, ""), Recorded(world));
 
         // A restart that a user requests applies to all parts.
-        world.Order(Core0, (held, index) => held! with { Restart = index, RestartsChanged = false });
-        world.Live(5_000);
+        world.Assign(Core0, (current, index) => current! with { Restart = index, RestartsChanged = false });
+        world.RunFor(5_000);
         Assert.Equal(5, world.Starts.Count);
     }
 
@@ -278,65 +278,65 @@ public sealed class PartsTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void An_instance_has_not_stopped_while_something_of_its_former_version_still_runs(bool toOneProgram)
+    public void An_instance_is_not_stopped_while_a_part_of_its_previous_version_still_runs(bool toSingleProgram)
     {
         for (var seed = 0; seed < 20; seed++)
         {
-            Stops(Running(leased: true), toOneProgram, new Random(seed));
+            AssertStopsCompletely(Running(leased: true), toSingleProgram, new Random(seed));
         }
     }
 
-    private static void Stops(World world, bool toOneProgram, Random order)
+    private static void AssertStopsCompletely(World world, bool toSingleProgram, Random random)
     {
-        world.Order(Core0, (held, _) => held! with { Spec = (toOneProgram ? Make.Spec("core") : App() with { Parts = [.. App().Parts.Skip(2)] }) with { Home = HomePolicy.Anywhere }, SpecVersion = 2, RunVersion = 2 });
-        world.Order(Core0, (held, _) => held! with { Wanted = false });
+        world.Assign(Core0, (current, _) => current! with { Spec = (toSingleProgram ? Make.Spec("core") : App() with { Parts = [.. App().Parts.Skip(2)] }) with { Home = HomePolicy.Anywhere }, SpecVersion = 2, RunVersion = 2 });
+        world.Assign(Core0, (current, _) => current! with { Wanted = false });
         while (world.Alive.Any())
         {
-            world.Pass(order.Next(50));
-            world.Do(order.Next(100));
+            world.AdvanceTime(random.Next(50));
+            world.RunEffect(random.Next(100));
             Assert.True(!world.Alive.Any() || Recorded(world).State != InstanceState.Stopped);
             Assert.True(!world.Alive.Any() || world.Reports[^1].Claims.Count == 1);
         }
 
-        world.Live(5_000);
+        world.RunFor(5_000);
         Assert.Equal(InstanceState.Stopped, Recorded(world).State);
         Assert.Empty(world.Reports[^1].Claims);
     }
 
     [Fact]
-    public void All_run_on_as_they_are_while_the_new_version_of_one_cannot_be_had()
+    public void All_parts_keep_running_while_the_new_version_of_one_cannot_be_fetched()
     {
         var world = Running();
         world.VersionFault = "no node has it";
-        world.Order(Core0, (held, _) => held! with { Spec = App("/bin/other"), SpecVersion = 2, RunVersion = 2 });
-        world.Live(20_000);
+        world.Assign(Core0, (current, _) => current! with { Spec = App("/bin/other"), SpecVersion = 2, RunVersion = 2 });
+        world.RunFor(20_000);
         Assert.Equal(2, world.Alive.Count(run => run.SpecVersion == 1));
         Assert.Equal(3, world.Starts.Count);
 
         world.VersionFault = null;
-        world.Live(90_000);
+        world.RunFor(90_000);
         Assert.Equal(2, world.Alive.Count(run => run.SpecVersion == 2));
     }
 
     [Fact]
-    public void A_leased_instance_has_one_lease_for_all()
+    public void A_leased_instance_has_one_lease_for_all_parts()
     {
         var world = Running(leased: true);
         Assert.All(world.Reports[^1].Claims, claim => Assert.Equal(("core", 0), (claim.Component, claim.Ordinal)));
         Assert.Single(world.Reports[^1].Claims);
         Assert.All(world.Alive, run => Assert.True(run.LeaseEndBootMs > world.Now));
 
-        world.LeaderIsThere = false;
-        world.Live(10_000);
+        world.HasLeader = false;
+        world.RunFor(10_000);
         Assert.Empty(world.Alive);
     }
 
     [Fact]
-    public void They_are_found_again_after_a_restart_of_the_daemon()
+    public void Parts_are_found_again_after_a_restart_of_the_daemon()
     {
         var world = Running();
         world.RestartDaemon();
-        world.Live(10_000);
+        world.RunFor(10_000);
         Assert.Equal(3, world.Starts.Count);
         Assert.Equal(InstanceState.Healthy, Recorded(world).State);
     }
@@ -345,20 +345,20 @@ public sealed class PartsTests
 
     private static bool Pass(World world)
     {
-        world.Pass(1_000);
+        world.AdvanceTime(1_000);
         return true;
     }
 
     private static (InstanceState State, string Detail) Recorded(World world) =>
-        world.State().Recorded.Values.Select(status => status.Whole ?? status).Select(status => (status.State, status.Detail)).First();
+        world.State().Recorded.Values.Select(status => status.Parent ?? status).Select(status => (status.State, status.Detail)).First();
 
     private static World Running(bool leased = false)
     {
         var world = new World();
-        world.Order(Core0, (_, index) => Make.Assignment(Core0, index, App() with { Home = leased ? HomePolicy.Anywhere : HomePolicy.Wait }));
-        world.Live(5_000);
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, App() with { Home = leased ? HomePolicy.Anywhere : HomePolicy.Wait }));
+        world.RunFor(5_000);
         world.Crash(world.Run(Part("setup"))!, 0);
-        world.Live(5_000);
+        world.RunFor(5_000);
         Assert.Equal(InstanceState.Healthy, Recorded(world).State);
         return world;
     }

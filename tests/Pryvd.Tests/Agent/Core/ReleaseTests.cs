@@ -14,49 +14,49 @@ public sealed class ReleaseTests
     private static readonly ComponentSpec Spec = Make.Spec("core") with { Hooks = new Dictionary<string, HookSpec> { [HookNames.Release] = new(["/bin/migrate"], 60_000) } };
 
     [Fact]
-    public void The_former_version_makes_way_when_the_hook_of_the_new_one_has_succeeded()
+    public void The_previous_version_is_replaced_when_the_hook_of_the_new_one_has_succeeded()
     {
         var world = Updating();
         Assert.Equal(("/bin/migrate", HookNames.Release, 2), (world.Starts[^1].Command[0], world.Starts[^1].Environment[InstanceVariables.Hook], world.Starts[^1].SpecVersion));
-        Assert.Equal((1, InstanceState.Healthy, StatusNote.Releasing), (world.Run(Core0)!.SpecVersion, world.Status(Core0)!.State, world.Status(Core0)!.Note));
+        Assert.Equal((1, InstanceState.Healthy, StatusReason.Releasing), (world.Run(Core0)!.SpecVersion, world.Status(Core0)!.State, world.Status(Core0)!.Note));
         Assert.DoesNotContain(world.Reports[^1].Statuses, status => status.State != "healthy");
 
         world.Crash(world.Run(Hook)!, 0);
-        world.Live(5_000);
+        world.RunFor(5_000);
         Assert.Equal((2, InstanceState.Healthy), (world.Run(Core0)!.SpecVersion, world.Status(Core0)!.State));
 
-        world.Order(Core0, (held, _) => held! with { Release = 0 });
-        world.Live(5_000);
+        world.Assign(Core0, (current, _) => current! with { Release = 0 });
+        world.RunFor(5_000);
         Assert.Equal(3, world.Starts.Count);
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void When_it_fails_or_takes_too_long_everything_stays_as_it_was(bool isLate)
+    public void Nothing_changes_when_the_hook_fails_or_times_out(bool timesOut)
     {
         var world = Updating();
-        if (isLate)
+        if (timesOut)
         {
-            world.Live(70_000);
+            world.RunFor(70_000);
         }
         else
         {
             world.Crash(world.Run(Hook)!, 1);
         }
 
-        world.Live(60_000);
+        world.RunFor(60_000);
         Assert.Equal((2, 1), (world.Starts.Count, world.Run(Core0)!.SpecVersion));
-        Assert.Equal((InstanceState.Healthy, StatusNote.GivenUp), (world.Status(Core0)!.State, world.Status(Core0)!.Note));
+        Assert.Equal((InstanceState.Healthy, StatusReason.GivenUp), (world.Status(Core0)!.State, world.Status(Core0)!.Note));
         Assert.Contains("hook release failed: ", world.Status(Core0)!.Detail, StringComparison.Ordinal);
 
-        world.Order(Core0, (held, _) => held! with { Spec = Spec, SpecVersion = 3, RunVersion = 1, Release = 0 });
-        world.Live(5_000);
+        world.Assign(Core0, (current, _) => current! with { Spec = Spec, SpecVersion = 3, RunVersion = 1, Release = 0 });
+        world.RunFor(5_000);
         Assert.Equal((2, ""), (world.Starts.Count, world.Status(Core0)!.Detail));
     }
 
     [Fact]
-    public void It_needs_what_its_part_needs_and_only_that_part_waits_for_it_at_first()
+    public void On_the_first_start_the_hook_waits_for_the_dependencies_of_its_part_and_only_that_part_waits_for_the_hook()
     {
         var app = Make.Spec("core") with
         {
@@ -69,11 +69,11 @@ public sealed class ReleaseTests
             ],
         };
         var world = new World();
-        world.Order(Core0, (_, index) => Make.Assignment(Core0, index, app) with { Release = 1 });
-        world.Live(5_000);
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, app) with { Release = 1 });
+        world.RunFor(5_000);
         Assert.Equal(["core/0/db", "core/0/release"], world.Starts.Select(start => $"{start.Instance}"));
         world.Crash(world.Run(Hook)!, 0);
-        world.Live(5_000);
+        world.RunFor(5_000);
         Assert.Equal("core/0/web", $"{world.Starts[^1].Instance}");
         Assert.Equal("healthy", Assert.Single(world.Reports.Last(report => report.Statuses.Count > 0).Statuses).State);
     }
@@ -81,8 +81,8 @@ public sealed class ReleaseTests
     private static World Updating()
     {
         var world = Make.Running(Spec);
-        world.Order(Core0, (held, _) => held! with { Spec = Spec with { Command = ["/bin/new"] }, SpecVersion = 2, RunVersion = 2, Release = 2 });
-        world.Live(5_000);
+        world.Assign(Core0, (current, _) => current! with { Spec = Spec with { Command = ["/bin/new"] }, SpecVersion = 2, RunVersion = 2, Release = 2 });
+        world.RunFor(5_000);
         Assert.Equal(2, world.Starts.Count);
         return world;
     }

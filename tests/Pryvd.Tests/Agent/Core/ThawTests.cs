@@ -9,13 +9,13 @@ public sealed class ThawTests
     public void An_instance_is_not_reported_healthy_until_its_data_is_thawed()
     {
         var world = new World { IsFrozen = true, ThawError = "exit code 1" };
-        world.Order(Make.Core0, (_, index) => Make.Assignment(Make.Core0, index));
-        world.Live(5_000);
+        world.Assign(Make.Core0, (_, index) => Make.Assignment(Make.Core0, index));
+        world.RunFor(5_000);
         Assert.NotNull(world.Run(Make.Core0));
         Assert.DoesNotContain(world.Reports.SelectMany(report => report.Statuses), status => status.State == "healthy");
 
         world.ThawError = null;
-        world.Live(60_000);
+        world.RunFor(60_000);
         Assert.False(world.IsFrozen);
         Assert.Equal((InstanceState.Healthy, 1), (world.Status(Make.Core0)!.State, world.Starts.Count));
     }

@@ -11,13 +11,13 @@ public sealed class UnverifiedDiskTests
         var world = Make.Running();
         world.Unverified = [Make.Core0];
         world.Reboot();
-        world.Live(60_000);
+        world.RunFor(60_000);
         Assert.Null(world.Run(Make.Core0));
         Assert.Equal(InstanceState.Pending, world.Status(Make.Core0)!.State);
 
         world.Unverified = [];
         world.Apply();
-        world.Live(5_000);
+        world.RunFor(5_000);
         Assert.NotNull(world.Run(Make.Core0));
     }
 
@@ -27,9 +27,9 @@ public sealed class UnverifiedDiskTests
         var world = Make.Running();
         world.Unverified = [Make.Core0];
         world.RestartDaemon();
-        world.Live(5_000);
+        world.RunFor(5_000);
         world.Crash(world.Run(Make.Core0)!, 1);
-        world.Live(60_000);
+        world.RunFor(60_000);
         Assert.Equal(2, world.Starts.Count);
     }
 }

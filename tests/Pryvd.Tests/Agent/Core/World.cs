@@ -16,10 +16,10 @@ internal sealed partial class World
 {
     public static readonly NodeId Self = new("node-1");
 
-    private readonly List<AgentEvent> _heard = [];
-    private readonly List<AgentEffect> _undone = [];
+    private readonly List<AgentEvent> _pendingEvents = [];
+    private readonly List<AgentEffect> _pendingEffects = [];
     private readonly List<DriverInstance> _runs = [];
-    private readonly Dictionary<InstanceId, Assignment> _orders = [];
+    private readonly Dictionary<InstanceId, Assignment> _assignments = [];
     private readonly Dictionary<InstanceId, InstanceStatus> _recorded = [];
     private readonly Dictionary<InstanceId, long> _highestRun = [];
     private readonly Dictionary<InstanceId, Assignment> _configured = [];
@@ -31,7 +31,7 @@ internal sealed partial class World
         // A node gets no assignments before it has reported to the leader.
         _core = NewCore();
         Apply();
-        DoAll();
+        RunAllEffects();
     }
 
     public long Now { get; private set; } = 1_000;
@@ -43,9 +43,9 @@ internal sealed partial class World
 
     public Epoch Epoch { get; set; } = Epoch.First;
 
-    public List<string> Said { get; } = [];
+    public List<string> Logged { get; } = [];
 
-    public List<StartOrder> Starts { get; } = [];
+    public List<StartRequest> Starts { get; } = [];
 
     public List<InstanceId> CleanedUp { get; } = [];
 
@@ -57,31 +57,31 @@ internal sealed partial class World
     /// <summary>The unexpected exits that were counted as restarts, in order.</summary>
     public List<string> Restarts { get; } = [];
 
-    public bool LeaderIsThere { get; set; } = true;
+    public bool HasLeader { get; set; } = true;
 
     /// <summary>The leader's list of this node's homes. A new leader starts with an empty list.</summary>
     public HomeList LeaderHomes { get; set; } = HomeList.Empty;
 
-    public bool TakesHomes { get; set; } = true;
+    public bool LeaderAcceptsHomes { get; set; } = true;
 
-    public long LongestLeaseMs { get; set; } = 4_000;
+    public long MaxLeaseMs { get; set; } = 4_000;
 
     /// <summary>The assignments for which a folder was requested.</summary>
-    public List<Assignment> FoldersMade { get; } = [];
+    public List<Assignment> FoldersCreated { get; } = [];
 
     public bool CanStart { get; set; } = true;
 
     /// <summary>The driver's error message when a start fails.</summary>
-    public Func<StartOrder, string> StartFault { get; set; } = _ => "no such program";
+    public Func<StartRequest, string> StartFault { get; set; } = _ => "no such program";
 
-    /// <summary>If true, a started run only begins to run when <see cref="Begin"/> is called, like a container.</summary>
+    /// <summary>If true, a started run only begins to run when <see cref="FinishContainerStart"/> is called, like a container.</summary>
     public bool StartsLate { get; set; }
 
     /// <summary>If true, events queue up and are later delivered in one batch, as when the agent writes to a slow disk.</summary>
     public bool IsBusy { get; set; }
 
     /// <summary>If true, starts do not complete, as on a slow machine or behind a queue of other starts.</summary>
-    public bool HoldsStarts { get; set; }
+    public bool BlocksStarts { get; set; }
 
     /// <summary>The only instance for which an internal error is expected.</summary>
     public InstanceId? Faulty { get; set; }
@@ -104,7 +104,7 @@ internal sealed partial class World
     public int Verified { get; private set; }
 
     /// <summary>Whether homes contain data of removed users.</summary>
-    public bool HasFormerUsers { get; set; }
+    public bool HasRemovedUsers { get; set; }
 
     /// <summary>
     /// The error that deleting removed users' data returns, or null for success. If it is empty, the deletion never completes.
@@ -120,12 +120,12 @@ internal sealed partial class World
     public int Deletions { get; private set; }
 
     /// <summary>Returns the configuration of an assignment, or null while it cannot be read yet.</summary>
-    public Func<Assignment, Configuration?> ConfigurationOf { get; set; } = order => new Configuration { Generation = order.Generation, SpecVersion = order.SpecVersion };
+    public Func<Assignment, Configuration?> ConfigurationOf { get; set; } = assignment => new Configuration { Generation = assignment.Generation, SpecVersion = assignment.SpecVersion };
 
     /// <summary>The changed files of each reload notification.</summary>
-    public List<string> Told { get; } = [];
+    public List<string> Notified { get; } = [];
 
-    public string TellFault { get; set; } = "";
+    public string NotifyFault { get; set; } = "";
 
     /// <summary>The role changes, marked "at rest" for copies that were not running and "running" for the others.</summary>
     public List<string> Roles { get; } = [];
@@ -133,11 +133,11 @@ internal sealed partial class World
     public string? RoleFault { get; set; }
 
     /// <summary>The number of attempts to install a version.</summary>
-    public int VersionTries { get; private set; }
+    public int VersionAttempts { get; private set; }
 
     public AgentCore Core => _core;
 
-    public IReadOnlyDictionary<InstanceId, Assignment> Orders => _orders;
+    public IReadOnlyDictionary<InstanceId, Assignment> Assignments => _assignments;
 
     public IEnumerable<DriverInstance> Alive => _runs.Where(r => r.End is null);
 
@@ -146,90 +146,90 @@ internal sealed partial class World
     public LocalStatus? Status(InstanceId instance) => _core.Instances.FirstOrDefault(f => f.Instance == instance)?.Status;
 
     /// <summary>Simulates an applied command that changes this node's assignment of an instance.</summary>
-    public void Order(InstanceId instance, Func<Assignment?, long, Assignment?> change)
+    public void Assign(InstanceId instance, Func<Assignment?, long, Assignment?> change)
     {
         Applied++;
-        if (change(_orders.GetValueOrDefault(instance), Applied) is { } next)
+        if (change(_assignments.GetValueOrDefault(instance), Applied) is { } next)
         {
-            _orders[instance] = next;
+            _assignments[instance] = next;
         }
         else
         {
-            _orders.Remove(instance);
+            _assignments.Remove(instance);
         }
 
         Apply();
     }
 
-    public void Apply() => Hear(new AgentEvent.OrdersChanged(State()));
+    public void Apply() => Deliver(new AgentEvent.AssignmentsChanged(State()));
 
-    public Orders State() => new(
+    public NodeAssignments State() => new(
         Epoch,
         new LogIndex(Applied),
         true,
-        _orders.Values.SelectMany(Pryvd.Agent.Core.Orders.ProgramsOf).ToImmutableSortedDictionary(a => a.Instance, a => a),
-        _orders.Values.SelectMany(PartOrders.Of).Where(a => _recorded.TryGetValue(a.Instance.Whole, out var status) && status.Generation == a.Generation).ToImmutableSortedDictionary(a => a.Instance, a => WholeFacts.OfPart(_recorded[a.Instance.Whole], a)),
-        LongestLeaseMs)
+        _assignments.Values.SelectMany(Pryvd.Agent.Core.NodeAssignments.ProgramsOf).ToImmutableSortedDictionary(a => a.Instance, a => a),
+        _assignments.Values.SelectMany(PartAssignments.For).Where(a => _recorded.TryGetValue(a.Instance.Parent, out var status) && status.Generation == a.Generation).ToImmutableSortedDictionary(a => a.Instance, a => PartAggregator.StatusOfPart(_recorded[a.Instance.Parent], a)),
+        MaxLeaseMs)
     {
         RecordsNotes = true,
         Unverified = Unverified,
     };
 
-    public void Hear(AgentEvent happened)
+    public void Deliver(AgentEvent agentEvent)
     {
-        _heard.Add(happened);
+        _pendingEvents.Add(agentEvent);
         if (IsBusy)
         {
             return;
         }
 
-        List<AgentEvent> heard = [.. _heard];
-        _heard.Clear();
-        foreach (var effect in _core.Step(heard, Now))
+        List<AgentEvent> events = [.. _pendingEvents];
+        _pendingEvents.Clear();
+        foreach (var effect in _core.Step(events, Now))
         {
-            if (effect is AgentEffect.Remember remember)
+            if (effect is AgentEffect.PersistMemory remember)
             {
                 _memory = remember.Memory;
             }
             else
             {
-                _undone.Add(effect);
+                _pendingEffects.Add(effect);
             }
         }
     }
 
     /// <summary>Runs the pending effect at the given position. Returns false if no effect is pending.</summary>
-    public bool Do(int position)
+    public bool RunEffect(int position)
     {
-        var open = _undone.FindAll(effect => !HoldsStarts || !_undone.Exists(start => start is AgentEffect.Start && InstanceOf(start) == InstanceOf(effect)));
+        var open = _pendingEffects.FindAll(effect => !BlocksStarts || !_pendingEffects.Exists(start => start is AgentEffect.Start && InstanceOf(start) == InstanceOf(effect)));
         if (open.Count == 0)
         {
             return false;
         }
 
         var effect = open[position % open.Count];
-        var index = _undone.IndexOf(effect);
+        var index = _pendingEffects.IndexOf(effect);
         if (InstanceOf(effect) is { } instance)
         {
             // The effects of one instance run in the order in which they were requested.
-            index = _undone.FindIndex(e => InstanceOf(e) == instance);
-            effect = _undone[index];
+            index = _pendingEffects.FindIndex(e => InstanceOf(e) == instance);
+            effect = _pendingEffects[index];
         }
 
-        _undone.RemoveAt(index);
-        Carry(effect);
+        _pendingEffects.RemoveAt(index);
+        Execute(effect);
         return true;
     }
 
-    public void DoAll()
+    public void RunAllEffects()
     {
-        while (Do(0))
+        while (RunEffect(0))
         {
-            Assert.True(Said.Count < 10_000, "the agent does not converge");
+            Assert.True(Logged.Count < 10_000, "the agent does not converge");
         }
     }
 
-    public void Pass(long ms)
+    public void AdvanceTime(long ms)
     {
         Now += ms;
         foreach (var run in Alive.Where(r => r.LeaseEndBootMs < Now).ToList())
@@ -237,36 +237,36 @@ internal sealed partial class World
             End(run, new RunEnd(RunEndCause.Fenced, null, 9, run.LeaseEndBootMs!.Value));
         }
 
-        Hear(new AgentEvent.Tick());
+        Deliver(new AgentEvent.Tick());
     }
 
     /// <summary>Advances time, waking the agent when it asks and running all its effects.</summary>
-    public void Live(long ms)
+    public void RunFor(long ms)
     {
         for (var until = Now + ms; Now < until;)
         {
-            DoAll();
-            Pass(Math.Clamp(_core.NextWakeBootMs - Now, 1, Math.Min(1_000, until - Now)));
+            RunAllEffects();
+            AdvanceTime(Math.Clamp(_core.NextWakeBootMs - Now, 1, Math.Min(1_000, until - Now)));
         }
 
-        DoAll();
+        RunAllEffects();
     }
 
     public void Crash(DriverInstance run, int exitCode) => End(run, new RunEnd(RunEndCause.Exited, exitCode, 0, Now));
 
     /// <summary>Simulates that the engine has started the container.</summary>
-    public void Begin(InstanceId instance)
+    public void FinishContainerStart(InstanceId instance)
     {
         var run = Run(instance)! with { IsStarting = false };
         _runs[_runs.FindIndex(r => r.Instance == instance && r.Run == run.Run)] = run;
-        Hear(new AgentEvent.RunChanged(run));
+        Deliver(new AgentEvent.RunChanged(run));
     }
 
     /// <summary>Simulates a crash and restart of the daemon. Pending events and effects are lost.</summary>
     public void RestartDaemon()
     {
-        _heard.Clear();
-        _undone.Clear();
+        _pendingEvents.Clear();
+        _pendingEffects.Clear();
         Watched.Clear();
         _core = NewCore();
         Apply();
@@ -294,7 +294,7 @@ internal sealed partial class World
     public void ConfigureAll() => _configured.Values.ToList().ForEach(Configure);
 
     /// <summary>Sets the lease of the running instance to expire after the given time, as a planned stop does.</summary>
-    public void Lengthen(InstanceId instance, long ms)
+    public void ExtendLease(InstanceId instance, long ms)
     {
         var run = Run(instance)!;
         _runs[_runs.IndexOf(run)] = run with { LeaseEndBootMs = Now + ms };

@@ -80,7 +80,7 @@ public sealed class CopyCatalogTests : IDisposable
         standby.Take(5);
         Directory.Move(standby.TreeOf("b"), _folder.In("home"));
 
-        standby.Make();
+        standby.Create();
         Directory.CreateDirectory(standby.TreeOf(standby.Next));
         Assert.Equal([(CopyRole.Standby, "", 0), (CopyRole.PreUpdate, "a", 1_000)], Catalog.Scan().Select(Summary));
     }
@@ -88,7 +88,7 @@ public sealed class CopyCatalogTests : IDisposable
     [Fact]
     public async Task A_copy_without_a_recorded_time_is_dated_by_its_newest_file()
     {
-        var folder = Directory.CreateDirectory(Paths.Departed(Make.Core0, 3)).FullName;
+        var folder = Directory.CreateDirectory(Paths.MovedAway(Make.Core0, 3)).FullName;
         await File.WriteAllBytesAsync($"{folder}/data", [.. Enumerable.Repeat((byte)1, 100_000)]);
         File.SetLastWriteTimeUtc($"{folder}/data", Now.UtcDateTime);
         HomeMarker.Write(folder, Cluster, Order, Now);
@@ -139,7 +139,7 @@ public sealed class CopyCatalogTests : IDisposable
     private StandbyFolder StandbyWithPreUpdateCopy()
     {
         var standby = new StandbyFolder(Paths.Standby(Make.Core0));
-        standby.Make();
+        standby.Create();
         HomeMarker.Write(Directory.CreateDirectory(standby.TreeOf("a")).FullName, Cluster, Order, Now);
         HomeMarker.Write(Directory.CreateDirectory(standby.TreeOf("b")).FullName, Cluster, Order, Now);
         File.WriteAllText($"{standby.Path}/whole", """{"Tree":"b","MomentMs":2000,"Kept":{"Tree":"a","MomentMs":1000,"Version":2}}""");

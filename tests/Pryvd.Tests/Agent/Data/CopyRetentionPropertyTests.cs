@@ -49,7 +49,7 @@ public sealed class CopyRetentionPropertyTests
         private readonly Random _random;
         private readonly NodeId[] _nodeIds;
         private readonly List<string> _trace = [];
-        private ClusterState _cluster = ClusterState.Empty with { Nodes = Commands.MakeRunning.Cluster().State.Nodes };
+        private ClusterState _cluster = ClusterState.Empty with { Nodes = Commands.ComponentCommandBuilder.Cluster().State.Nodes };
         private DateTimeOffset _now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
         private Assignment _assignment;
         private InstanceState _health = InstanceState.Healthy;
@@ -61,9 +61,9 @@ public sealed class CopyRetentionPropertyTests
         public World(Random random)
         {
             _random = random;
-            _nodeIds = [.. _cluster.Nodes.Living.Select(node => node.Id)];
+            _nodeIds = [.. _cluster.Nodes.Active.Select(node => node.Id)];
             _assignment = Make.Assignment(Instance, 7) with { Node = _nodeIds[0] };
-            Homes(_assignment.Node).Make(_assignment);
+            Homes(_assignment.Node).Ensure(_assignment);
             _assignment = _assignment with { HomeMade = true };
             Write();
         }
@@ -173,11 +173,11 @@ public sealed class CopyRetentionPropertyTests
 
             var source = _assignment.Node;
             _health = Pick(InstanceState.Healthy, InstanceState.CrashLoop, InstanceState.Stopped, InstanceState.Starting);
-            var move = MoveJob.Of(Instance, null, (Job.From, _cluster.Nodes.Find(source)!.Name), (Job.Keep, Pick("0", "")));
+            var move = MoveJob.Create(Instance, null, (Job.From, _cluster.Nodes.Find(source)!.Name), (Job.Keep, Pick("0", "")));
             var job = AddJob(move, _health is InstanceState.Healthy or InstanceState.Stopped ? JobState.Done : JobState.Failed);
-            CopyHome(CopiedHome.Begin(Paths(target), Instance, job));
+            CopyHome(CopiedHome.CreateStaging(Paths(target), Instance, job));
             _assignment = _assignment with { Node = target, HomeJob = job, Generation = _assignment.Generation + 1, Standby = null };
-            Homes(target).Make(_assignment);
+            Homes(target).Ensure(_assignment);
             _unprovenSource = source;
         }
 
@@ -185,7 +185,7 @@ public sealed class CopyRetentionPropertyTests
         {
             if (OtherNode() is { } target)
             {
-                Directory.CreateDirectory(CopiedHome.Begin(Paths(target), Instance, AddJob(MoveJob.Of(Instance, null), JobState.Failed)));
+                Directory.CreateDirectory(CopiedHome.CreateStaging(Paths(target), Instance, AddJob(MoveJob.Create(Instance, null), JobState.Failed)));
             }
         }
 
@@ -196,10 +196,10 @@ public sealed class CopyRetentionPropertyTests
                 return;
             }
 
-            var job = AddJob(RestoreJob.Of([Instance], "0123456789", isTest: false), JobState.Done);
-            var fetched = Directory.CreateDirectory(Paths(_assignment.Node).Arriving(Instance, job)).FullName;
+            var job = AddJob(RestoreJob.Create([Instance], "0123456789", isTest: false), JobState.Done);
+            var fetched = Directory.CreateDirectory(Paths(_assignment.Node).Staging(Instance, job)).FullName;
             File.WriteAllText($"{fetched}/data", $"{++_writes}");
-            new RestoredHomes(Paths(_assignment.Node), Cluster).Put(_assignment, job, _now);
+            new HomeSwapper(Paths(_assignment.Node), Cluster).Put(_assignment, job, _now);
             _health = Pick(InstanceState.Healthy, InstanceState.CrashLoop);
         }
 
@@ -212,12 +212,12 @@ public sealed class CopyRetentionPropertyTests
 
             _assignment = _assignment with { Standby = keeper };
             var standby = new StandbyFolder(Paths(keeper).Standby(Instance));
-            standby.Make();
+            standby.Create();
             var tree = standby.Next;
             CopyHome(standby.TreeOf(tree));
             if (Pick(true, true, false))
             {
-                standby.Note(new WholeTree(tree, _now.ToUnixTimeMilliseconds(), 0));
+                standby.MarkComplete(new CompleteCopy(tree, _now.ToUnixTimeMilliseconds(), 0));
             }
         }
 

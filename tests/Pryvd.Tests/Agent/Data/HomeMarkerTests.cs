@@ -10,7 +10,7 @@ public sealed class HomeMarkerTests : IDisposable
     private readonly TemporaryFolder _folder = new();
 
     [Fact]
-    public void A_marker_without_what_came_later_is_read()
+    public void A_marker_without_the_newer_fields_can_be_read()
     {
         File.WriteAllText(_folder.In(HomeMarker.FileName), """{"ClusterId":"c1","Instance":"core/0","Generation":7,"MadeAt":"2026-01-01T00:00:00+00:00"}""");
         var marker = HomeMarker.Read(_folder.Path)!;
@@ -21,13 +21,13 @@ public sealed class HomeMarkerTests : IDisposable
     /// S9: users who were removed while the instance was stopped are deleted at its next start, even if it has moved since.
     /// </summary>
     [Fact]
-    public void S9_a_home_is_as_old_on_another_node()
+    public void S9_a_home_keeps_its_creation_time_when_it_moves()
     {
-        var (made, moved) = (new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero), new DateTimeOffset(2026, 2, 1, 0, 0, 0, TimeSpan.Zero));
-        var order = Make.Assignment(Make.Core0, 7);
+        var (created, moved) = (new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero), new DateTimeOffset(2026, 2, 1, 0, 0, 0, TimeSpan.Zero));
+        var assignment = Make.Assignment(Make.Core0, 7);
 
-        Assert.Equal(made, HomeMarker.OfReturned("c1", order, moved, HomeMarker.Of("c1", order, made)).MadeAt);
-        Assert.Equal(moved, HomeMarker.OfReturned("c1", order, moved, copied: null).MadeAt);
+        Assert.Equal(created, HomeMarker.ForRestoredCopy("c1", assignment, moved, HomeMarker.Create("c1", assignment, created)).MadeAt);
+        Assert.Equal(moved, HomeMarker.ForRestoredCopy("c1", assignment, moved, copied: null).MadeAt);
     }
 
     public void Dispose() => _folder.Dispose();

@@ -29,11 +29,11 @@ public sealed class PurgedHomesTests : IDisposable
 
     /// <summary>The component is created again before its node has deleted the old data.</summary>
     [Fact]
-    public void An_instance_that_starts_meanwhile_begins_with_a_home_of_its_own()
+    public void An_instance_that_starts_before_the_purge_has_finished_gets_a_new_home()
     {
         var home = Home("core", 0, 7);
         Assert.True(CopyStore.TrashIfPurged(Paths, Make.Core0, "cluster-1", State(emptyFrom: 10)));
-        new HomeFolders(Paths, "cluster-1", TimeProvider.System).Make(Make.Assignment(Make.Core0, 12));
+        new HomeFolders(Paths, "cluster-1", TimeProvider.System).Ensure(Make.Assignment(Make.Core0, 12));
         Assert.False(File.Exists($"{home}/data"));
 
         Run("cluster-1", State(emptyFrom: 10));
@@ -42,7 +42,7 @@ public sealed class PurgedHomesTests : IDisposable
     }
 
     [Fact]
-    public void The_name_of_a_component_deletes_nothing()
+    public void A_component_whose_name_looks_like_a_purged_folder_is_not_deleted()
     {
         var home = Home("db.purged-1", 0, 7);
         Assert.Empty(Run("cluster-1", State(emptyFrom: 10)));
@@ -51,9 +51,9 @@ public sealed class PurgedHomesTests : IDisposable
 
     /// <summary>A backup from before the purge still has its old marker.</summary>
     [Fact]
-    public void What_is_being_restored_stays()
+    public void A_home_that_is_being_restored_is_kept()
     {
-        var restored = Paths.Arriving(Make.Core0, 12);
+        var restored = Paths.Staging(Make.Core0, 12);
         Directory.Move(Home("core", 0, 7), restored);
         Assert.Empty(Run("cluster-1", State(emptyFrom: 10)));
         Assert.True(File.Exists($"{restored}/data"));
@@ -63,16 +63,16 @@ public sealed class PurgedHomesTests : IDisposable
     /// The home has no generation until its first assignment. After that, a later purge deletes it like any other home.
     /// </summary>
     [Fact]
-    public void What_a_take_over_brings_for_a_name_that_was_purged_stays()
+    public void Data_that_a_take_over_brings_for_a_purged_name_is_kept()
     {
-        var filled = new FilledHome(Paths, "cluster-1", Make.Core0);
-        filled.Begin(DateTimeOffset.UtcNow);
+        var filled = new TakeOverHome(Paths, "cluster-1", Make.Core0);
+        filled.Create(DateTimeOffset.UtcNow);
         File.WriteAllText($"{filled.Folder}/data", "x");
         Assert.Empty(Run("cluster-1", State(emptyFrom: 10)));
 
         filled.Open();
         Assert.False(CopyStore.TrashIfPurged(Paths, Make.Core0, "cluster-1", State(emptyFrom: 10)));
-        new HomeFolders(Paths, "cluster-1", TimeProvider.System).Make(Make.Assignment(Make.Core0, 12));
+        new HomeFolders(Paths, "cluster-1", TimeProvider.System).Ensure(Make.Assignment(Make.Core0, 12));
         Assert.True(File.Exists($"{filled.Folder}/data"));
         Assert.True(CopyStore.TrashIfPurged(Paths, Make.Core0, "cluster-1", State(emptyFrom: 20)));
     }
@@ -80,7 +80,7 @@ public sealed class PurgedHomesTests : IDisposable
     [Fact]
     public void Retired_folders_and_standbys_without_a_marker_are_purged_too()
     {
-        Directory.CreateDirectory(Paths.Departed(Make.Core0, 3));
+        Directory.CreateDirectory(Paths.MovedAway(Make.Core0, 3));
         Directory.CreateDirectory(Paths.Standby(Make.Core0));
 
         Assert.Equal(2, Run("cluster-1", State(emptyFrom: 10)).Count);
@@ -103,7 +103,7 @@ public sealed class PurgedHomesTests : IDisposable
     private string Home(string component, int ordinal, long generation)
     {
         var instance = new InstanceId(component, ordinal);
-        new HomeFolders(Paths, "cluster-1", TimeProvider.System).Make(Make.Assignment(instance, generation));
+        new HomeFolders(Paths, "cluster-1", TimeProvider.System).Ensure(Make.Assignment(instance, generation));
         File.WriteAllText($"{Paths.Home(instance)}/data", "x");
         return Paths.Home(instance);
     }

@@ -9,24 +9,24 @@ public sealed class StandbyFolderTests : IDisposable
     private readonly TemporaryFolder _folder = new();
 
     [Fact]
-    public void S8_rounds_change_neither_the_whole_tree_nor_the_one_from_before_an_update()
+    public void S8_rounds_change_neither_the_complete_copy_nor_the_pre_update_copy()
     {
         var standby = new StandbyFolder(Path.Combine(_folder.Path, "homes/db/0.standby"));
-        standby.Make();
+        standby.Create();
         Round(standby, "a");
-        standby.Keep(2, hasRun: true);
+        standby.KeepPreUpdateCopy(2, hasRun: true);
         Round(standby, "b");
         Round(standby, "c");
-        Assert.Equal(new KeptTree("a", 1, 2), standby.Whole!.Kept);
-        Assert.Equal((standby.TreeOf("a"), null), (standby.KeptOf(1), standby.KeptOf(2)));
+        Assert.Equal(new PreUpdateCopy("a", 1, 2), standby.Complete!.Kept);
+        Assert.Equal((standby.TreeOf("a"), null), (standby.PreUpdateTreeOf(1), standby.PreUpdateTreeOf(2)));
 
         // The previous version never ran successfully, so its data is not a rollback target.
-        standby.Keep(3, hasRun: false);
-        Assert.Equal(new KeptTree("a", 1, 3), standby.Whole.Kept);
-        standby.Keep(4, hasRun: true);
-        Assert.Equal(new KeptTree("c", 1, 4), standby.Whole.Kept);
+        standby.KeepPreUpdateCopy(3, hasRun: false);
+        Assert.Equal(new PreUpdateCopy("a", 1, 3), standby.Complete.Kept);
+        standby.KeepPreUpdateCopy(4, hasRun: true);
+        Assert.Equal(new PreUpdateCopy("c", 1, 4), standby.Complete.Kept);
 
-        standby.KeepNothing();
+        standby.ReleasePreUpdateCopy();
         Round(standby, "a");
         Assert.Equal(["a", "c"], Directory.GetDirectories(standby.Path).Select(Path.GetFileName).Where(name => name!.Length == 1).Order());
     }
@@ -38,6 +38,6 @@ public sealed class StandbyFolderTests : IDisposable
         Assert.Equal(tree, standby.Next);
         standby.Open(tree);
         Directory.CreateDirectory(standby.TreeOf(tree));
-        standby.Note(new WholeTree(tree, 1, 0));
+        standby.MarkComplete(new CompleteCopy(tree, 1, 0));
     }
 }

@@ -23,18 +23,18 @@ public sealed class CommandTests : IAsyncLifetime
     [InlineData(true, "sleep 100 & exit 7", 7)]
     [InlineData(false, "sleep 100 & exit 0", 0)]
     [InlineData(false, "sleep 100 & exit 7", 7)]
-    public async Task A_helper_that_holds_its_output_open_is_not_waited_for(bool atGuard, string script, int exitCode)
+    public async Task A_helper_that_holds_its_output_open_is_not_waited_for(bool viaGuard, string script, int exitCode)
     {
-        var ended = await Command($"echo said; {script}", atGuard).RunAsync(CancellationToken.None);
+        var result = await Command($"echo said; {script}", viaGuard).RunAsync(CancellationToken.None);
 
-        Assert.Equal((exitCode, "said\n"), (ended.ExitCode, ended.Output));
+        Assert.Equal((exitCode, "said\n"), (result.ExitCode, result.Output));
     }
 
     [Fact]
-    public async Task All_that_it_wrote_is_kept_up_to_the_bound()
+    public async Task Output_is_kept_up_to_the_limit()
     {
-        var whole = await (Command("head -c 300000 /dev/zero | tr '\\0' x; echo end") with { MaxOutput = 1 << 20 }).RunAsync(CancellationToken.None);
-        Assert.Equal((300_004, true), (whole.Output.Length, whole.Output.EndsWith("xend\n", StringComparison.Ordinal)));
+        var complete = await (Command("head -c 300000 /dev/zero | tr '\\0' x; echo end") with { MaxOutput = 1 << 20 }).RunAsync(CancellationToken.None);
+        Assert.Equal((300_004, true), (complete.Output.Length, complete.Output.EndsWith("xend\n", StringComparison.Ordinal)));
 
         var file = Path.Combine(_lab.Folder, "output");
         await (Command("echo out; echo err >&2; head -c 300000 /dev/zero") with { MaxOutput = 1_000, OutputFile = file }).RunAsync(CancellationToken.None);
@@ -44,25 +44,25 @@ public sealed class CommandTests : IAsyncLifetime
 
     /// <summary>If the guard is late, the pipe is already closed and its descriptor number belongs to another file.</summary>
     [Fact]
-    public void It_writes_to_no_other_file_that_has_the_number_of_its_pipe_by_now()
+    public void A_command_does_not_write_to_another_file_that_reuses_the_descriptor_of_its_pipe()
     {
-        var (asked, other) = (Path.Combine(_lab.Folder, "asked"), Path.Combine(_lab.Folder, "other"));
+        var (pipePath, other) = (Path.Combine(_lab.Folder, "asked"), Path.Combine(_lab.Folder, "other"));
         File.WriteAllText(other, "precious");
-        GuardCommand order;
-        using (var pipe = File.Create(asked))
+        GuardCommand request;
+        using (var pipe = File.Create(pipePath))
         {
-            order = GuardMessages.CommandOf(new CommandOrder(["/bin/echo", "said"], new Dictionary<string, string>(), "/", null, 1_000, $"/proc/{Environment.ProcessId}/fd/{pipe.SafeFileHandle.DangerousGetHandle()}", "/dev/null"));
+            request = GuardMessages.CommandOf(new CommandRequest(["/bin/echo", "said"], new Dictionary<string, string>(), "/", null, 1_000, $"/proc/{Environment.ProcessId}/fd/{pipe.SafeFileHandle.DangerousGetHandle()}", "/dev/null"));
         }
 
-        Assert.NotEqual(0UL, order.OutputInode);
-        using var held = File.OpenHandle(other, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
-        order.Output = $"/proc/{Environment.ProcessId}/fd/{held.DangerousGetHandle()}";
-        Assert.Contains("the caller is gone", Assert.Throws<GuardException>(() => Spawner.Spawn(order, [])).Message, StringComparison.Ordinal);
+        Assert.NotEqual(0UL, request.OutputInode);
+        using var handle = File.OpenHandle(other, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+        request.Output = $"/proc/{Environment.ProcessId}/fd/{handle.DangerousGetHandle()}";
+        Assert.Contains("the caller is gone", Assert.Throws<GuardException>(() => Spawner.Spawn(request, [])).Message, StringComparison.Ordinal);
         Assert.Equal("precious", File.ReadAllText(other));
     }
 
     [Fact]
-    public async Task At_its_timeout_it_ends_with_all_that_it_started_wherever_that_went()
+    public async Task At_its_timeout_a_command_is_killed_with_all_its_descendants()
     {
         var command = Command("sleep 100 & echo $! > child; setsid sleep 100 & echo $! > stray; exec sleep 100") with { Timeout = TimeSpan.FromSeconds(1) };
 
@@ -72,17 +72,17 @@ public sealed class CommandTests : IAsyncLifetime
     }
 
     [RootFact]
-    public async Task It_runs_as_its_user_with_all_of_that_users_rights()
+    public async Task A_command_runs_as_its_user_with_all_rights_of_that_user()
     {
-        var ended = await (Command("id -un; grep NoNewPrivs /proc/self/status; echo again > /dev/stdout", folder: "/") with { User = "nobody" }).RunAsync(CancellationToken.None);
+        var result = await (Command("id -un; grep NoNewPrivs /proc/self/status; echo again > /dev/stdout", folder: "/") with { User = "nobody" }).RunAsync(CancellationToken.None);
 
-        Assert.Equal(["nobody", "NoNewPrivs:\t0", "again"], ended.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        Assert.Equal(["nobody", "NoNewPrivs:\t0", "again"], result.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task It_ends_when_nobody_waits_for_it_any_more(bool cancelled)
+    public async Task A_command_is_killed_when_its_caller_cancels_or_dies(bool cancelled)
     {
         using var cancel = new CancellationTokenSource();
         var running = Command("echo $$ > pid; exec sleep 100").RunAsync(cancel.Token);
@@ -94,7 +94,7 @@ public sealed class CommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_a_dead_guard_had_begun_ends_with_the_next_one()
+    public async Task The_next_guard_kills_the_commands_of_a_dead_guard()
     {
         var running = Command("echo $$ > pid; exec sleep 100").RunAsync(CancellationToken.None);
         var pid = await _lab.PidWritten("pid");
@@ -106,20 +106,20 @@ public sealed class CommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Many_that_hang_hold_up_neither_one_another_nor_other_calls()
+    public async Task Many_hanging_commands_block_neither_each_other_nor_other_calls()
     {
         var hanging = Enumerable.Range(0, 50).Select(_ => (Command("exec sleep 100") with { Timeout = TimeSpan.FromSeconds(2) }).RunAsync(CancellationToken.None)).ToList();
-        var order = _lab.Shell("exec sleep 100");
-        await _lab.StartAsync(order);
+        var request = _lab.Shell("exec sleep 100");
+        await _lab.StartAsync(request);
         Assert.Equal(0, (await Command("exit 0").RunAsync(CancellationToken.None)).ExitCode);
 
-        Assert.All(await Task.WhenAll(hanging), ended => Assert.Null(ended.ExitCode));
-        Assert.Null((await _lab.FindAsync(order))!.End);
+        Assert.All(await Task.WhenAll(hanging), result => Assert.Null(result.ExitCode));
+        Assert.Null((await _lab.FindAsync(request))!.End);
     }
 
-    private BoundedCommand Command(string script, bool atGuard = true, string? folder = null) =>
+    private BoundedCommand Command(string script, bool viaGuard = true, string? folder = null) =>
         new(["/bin/sh", "-c", script], new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" }, folder ?? _lab.Folder)
         {
-            Driver = atGuard ? _lab.Driver : null, Timeout = TimeSpan.FromSeconds(30), MaxOutput = 4_096,
+            Driver = viaGuard ? _lab.Driver : null, Timeout = TimeSpan.FromSeconds(30), MaxOutput = 4_096,
         };
 }

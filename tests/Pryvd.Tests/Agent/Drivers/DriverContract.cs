@@ -5,49 +5,49 @@ namespace Pryvd.Tests.Agent.Drivers;
 /// <summary>Additional requirements for drivers that run programs of the host instead of images.</summary>
 public abstract class DriverContract : RunContract
 {
-    private const string Saves = "trap 'sleep 0.5; echo saved >> saved; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done";
+    private const string SavesOnTerm = "trap 'sleep 0.5; echo saved >> saved; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done";
 
     /// <summary>
     /// As with 'npm start': the server process also gets the signal, but the start script does not wait for it.
     /// </summary>
     [Theory]
-    [InlineData("(" + Saves + "); echo the server has ended")]
-    [InlineData("setsid sh -c \"" + Saves + "\" & wait")]
+    [InlineData("(" + SavesOnTerm + "); echo the server has ended")]
+    [InlineData("setsid sh -c \"" + SavesOnTerm + "\" & wait")]
     public async Task A_stop_leaves_all_processes_their_grace_though_the_start_script_ends_first(string script)
     {
-        var order = Lab.Shell(script);
-        var started = await Lab.StartAsync(order);
+        var request = Lab.Shell(script);
+        var started = await Lab.StartAsync(request);
         await Lab.Written("ready");
-        await Lab.StopAsync(order);
+        await Lab.StopAsync(request);
         await DriverLab.Until("the start script has ended", () => !DriverLab.IsAlive(started.Pid));
-        Assert.Null((await Lab.FindAsync(order))!.End);
+        Assert.Null((await Lab.FindAsync(request))!.End);
 
-        Assert.Equal(RunEndCause.Stopped, (await Lab.EndOf(order)).Cause);
+        Assert.Equal(RunEndCause.Stopped, (await Lab.EndOf(request)).Cause);
         Assert.Equal("saved", await Lab.Written("saved"));
     }
 
     [Fact]
-    public async Task What_a_program_leaves_that_ends_by_itself_may_save_its_data()
+    public async Task Children_of_a_program_that_exits_get_time_to_save_their_data()
     {
-        var order = Lab.Shell("(" + Saves + ") & while ! [ -e ready ]; do sleep 0.02; done; exit 4");
-        await Lab.StartAsync(order);
-        var end = await Lab.EndOf(order);
+        var request = Lab.Shell("(" + SavesOnTerm + ") & while ! [ -e ready ]; do sleep 0.02; done; exit 4");
+        await Lab.StartAsync(request);
+        var end = await Lab.EndOf(request);
 
         Assert.Equal((RunEndCause.Exited, 4), (end.Cause, end.ExitCode));
         Assert.Equal("saved", await Lab.Written("saved"));
     }
 
     [Fact]
-    public async Task What_outlives_the_start_script_and_its_grace_is_killed()
+    public async Task Processes_that_outlive_the_start_script_and_the_grace_period_are_killed()
     {
-        var order = Lab.Shell("(trap '' TERM; echo up > up; while :; do sleep 0.1; done) & echo $! > child; setsid sh -c \"trap '' TERM; echo up > out; while :; do sleep 0.1; done\" & echo $! > stray; wait");
-        await Lab.StartAsync(order);
+        var request = Lab.Shell("(trap '' TERM; echo up > up; while :; do sleep 0.1; done) & echo $! > child; setsid sh -c \"trap '' TERM; echo up > out; while :; do sleep 0.1; done\" & echo $! > stray; wait");
+        await Lab.StartAsync(request);
         await Lab.Written("up");
         await Lab.Written("out");
-        var asked = DriverLab.BootMs();
-        await Lab.StopAsync(order, graceMs: 400);
+        var stopRequestedAt = DriverLab.BootMs();
+        await Lab.StopAsync(request, graceMs: 400);
 
-        Assert.True((await Lab.EndOf(order)).EndedBootMs >= asked + 400);
+        Assert.True((await Lab.EndOf(request)).EndedBootMs >= stopRequestedAt + 400);
         var (child, stray) = (await Lab.PidWritten("child"), await Lab.PidWritten("stray"));
         await DriverLab.Until("both are dead", () => !DriverLab.IsAlive(child) && !DriverLab.IsAlive(stray));
     }
@@ -55,8 +55,8 @@ public abstract class DriverContract : RunContract
     [Fact]
     public async Task A_program_gets_its_folder_and_nothing_but_its_environment()
     {
-        var order = Lab.Shell("pwd > folder; env | sort > env; cat <&0 > input; echo done > done");
-        await Lab.StartAsync(order with { Environment = new Dictionary<string, string> { ["OWN"] = "a b=c\nd", ["PATH"] = "/usr/bin:/bin" } });
+        var request = Lab.Shell("pwd > folder; env | sort > env; cat <&0 > input; echo done > done");
+        await Lab.StartAsync(request with { Environment = new Dictionary<string, string> { ["OWN"] = "a b=c\nd", ["PATH"] = "/usr/bin:/bin" } });
         await Lab.Written("done");
 
         Assert.Equal(Lab.Folder, await Lab.Written("folder"));
@@ -68,7 +68,7 @@ public abstract class DriverContract : RunContract
     }
 
     [Fact]
-    public async Task A_program_starts_with_clean_signals_and_no_files_of_others()
+    public async Task A_program_starts_with_default_signals_and_no_inherited_files()
     {
         await Lab.StartAsync(Lab.Shell("grep -E '^Sig(Blk|Ign)' /proc/self/status > signals; ls /proc/self/fd > files; umask > mask; ps -o sid= -p $$ > session; echo $$ > pid"));
         var pid = await Lab.PidWritten("pid");
@@ -90,11 +90,11 @@ public abstract class DriverContract : RunContract
     [Theory]
     [InlineData("kill -USR1 $$", 10)]
     [InlineData("kill -KILL $$", 9)]
-    public async Task The_signal_that_ended_it_is_known(string script, int signal)
+    public async Task The_signal_that_killed_a_program_is_reported(string script, int signal)
     {
-        var order = Lab.Shell(script);
-        await Lab.StartAsync(order);
-        var end = await Lab.EndOf(order);
+        var request = Lab.Shell(script);
+        await Lab.StartAsync(request);
+        var end = await Lab.EndOf(request);
 
         Assert.Equal((RunEndCause.Exited, null, signal), (end.Cause, end.ExitCode, end.Signal));
     }
@@ -106,16 +106,16 @@ public abstract class DriverContract : RunContract
     [InlineData("relative", "absolute")]
     public async Task A_program_that_cannot_run_is_a_clear_error(string program, string reason)
     {
-        var order = Lab.Shell("") with { Command = [program] };
+        var request = Lab.Shell("") with { Command = [program] };
 
-        var refusal = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(order));
-        Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
-        Assert.Contains(program, refusal.Message, StringComparison.Ordinal);
-        Assert.Null(await Lab.FindAsync(order));
+        var error = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(request));
+        Assert.Contains(reason, error.Message, StringComparison.Ordinal);
+        Assert.Contains(program, error.Message, StringComparison.Ordinal);
+        Assert.Null(await Lab.FindAsync(request));
     }
 
     [RootFact]
-    public async Task What_cannot_run_as_its_user_is_a_clear_error()
+    public async Task A_program_that_cannot_run_as_its_user_is_a_clear_error()
     {
         var secret = Path.Combine(Lab.Folder, "secret");
         File.Copy("/bin/sleep", secret);
@@ -128,13 +128,13 @@ public abstract class DriverContract : RunContract
     }
 
     [RootFact]
-    public async Task A_program_that_is_not_root_has_the_capabilities_of_its_order_alone()
+    public async Task A_program_that_is_not_root_has_only_the_requested_capabilities()
     {
-        var order = Lab.Shell("grep CapEff /proc/self/status | cut -f 2 > /tmp/$OUT; sleep 100") with { User = "nobody", WorkingDirectory = "/", Capabilities = ["NET_BIND_SERVICE", "SYS_NICE"] };
+        var request = Lab.Shell("grep CapEff /proc/self/status | cut -f 2 > /tmp/$OUT; sleep 100") with { User = "nobody", WorkingDirectory = "/", Capabilities = ["NET_BIND_SERVICE", "SYS_NICE"] };
         var file = Path.Combine("/tmp", Path.GetRandomFileName());
         try
         {
-            await Lab.StartAsync(order with { Environment = new Dictionary<string, string>(order.Environment) { ["OUT"] = Path.GetFileName(file) } });
+            await Lab.StartAsync(request with { Environment = new Dictionary<string, string>(request.Environment) { ["OUT"] = Path.GetFileName(file) } });
             await DriverLab.Until("it has written", () => File.Exists(file) && File.ReadAllText(file).EndsWith('\n'));
             Assert.Equal($"{(1 << 10) | (1 << 23):x16}\n", await File.ReadAllTextAsync(file));
         }
@@ -147,7 +147,7 @@ public abstract class DriverContract : RunContract
     [Fact]
     public async Task A_missing_folder_is_a_clear_error()
     {
-        var refusal = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(Lab.Shell("") with { WorkingDirectory = "/nowhere" }));
-        Assert.Contains("/nowhere", refusal.Message, StringComparison.Ordinal);
+        var error = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(Lab.Shell("") with { WorkingDirectory = "/nowhere" }));
+        Assert.Contains("/nowhere", error.Message, StringComparison.Ordinal);
     }
 }

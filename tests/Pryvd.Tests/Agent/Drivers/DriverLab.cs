@@ -9,7 +9,7 @@ namespace Pryvd.Tests.Agent.Drivers;
 /// <summary>A data folder in which tests run real processes. Disposing it kills all of them.</summary>
 public abstract class DriverLab : IAsyncDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     private long _lastRun;
 
@@ -24,7 +24,7 @@ public abstract class DriverLab : IAsyncDisposable
     public virtual int ShortLeaseMs => 3_000;
 
     /// <summary>The lines that a run's instance has written so far.</summary>
-    public abstract string[] Output(StartOrder order);
+    public abstract string[] Output(StartRequest request);
 
     /// <summary>Simulates a daemon restart by replacing the driver with a new one.</summary>
     public abstract Task RestartDaemonAsync();
@@ -33,7 +33,7 @@ public abstract class DriverLab : IAsyncDisposable
     public abstract Task EndDaemonAsync();
 
     /// <summary>Creates a start request for a shell script. Each request has a higher run number than the one before.</summary>
-    public virtual StartOrder Shell(string script, InstanceId? instance = null, long? leaseEnd = null) => new()
+    public virtual StartRequest Shell(string script, InstanceId? instance = null, long? leaseEnd = null) => new()
     {
         Instance = instance ?? new InstanceId("core", 0),
         Generation = 7,
@@ -52,19 +52,19 @@ public abstract class DriverLab : IAsyncDisposable
         LeaseEndBootMs = leaseEnd,
     };
 
-    public virtual Task<DriverInstance> StartAsync(StartOrder order) => Driver.StartAsync(order, CancellationToken.None);
+    public virtual Task<DriverInstance> StartAsync(StartRequest request) => Driver.StartAsync(request, CancellationToken.None);
 
-    public Task StopAsync(StartOrder order, int graceMs = 10_000, string signal = "SIGTERM") =>
-        Driver.StopAsync(order.Instance, order.Run, new StopPolicy(signal, graceMs), CancellationToken.None);
+    public Task StopAsync(StartRequest request, int graceMs = 10_000, string signal = "SIGTERM") =>
+        Driver.StopAsync(request.Instance, request.Run, new StopPolicy(signal, graceMs), CancellationToken.None);
 
-    public async Task<DriverInstance?> FindAsync(StartOrder order) =>
-        (await Driver.ListAsync(CancellationToken.None)).SingleOrDefault(i => i.Instance == order.Instance && i.Run == order.Run);
+    public async Task<DriverInstance?> FindAsync(StartRequest request) =>
+        (await Driver.ListAsync(CancellationToken.None)).SingleOrDefault(i => i.Instance == request.Instance && i.Run == request.Run);
 
     /// <summary>Waits until the run has ended.</summary>
-    public async Task<RunEnd> EndOf(StartOrder order)
+    public async Task<RunEnd> EndOf(StartRequest request)
     {
         RunEnd? end = null;
-        await Until($"{order.Instance} run {order.Run} ends", async () => (end = (await FindAsync(order))?.End) is not null);
+        await Until($"{request.Instance} run {request.Run} ends", async () => (end = (await FindAsync(request))?.End) is not null);
         return end!;
     }
 
@@ -78,14 +78,14 @@ public abstract class DriverLab : IAsyncDisposable
 
     public virtual async Task<int> PidWritten(string name) => int.Parse(await Written(name), CultureInfo.InvariantCulture);
 
-    public static Task Until(string what, Func<bool> holds) => Until(what, () => Task.FromResult(holds()));
+    public static Task Until(string what, Func<bool> condition) => Until(what, () => Task.FromResult(condition()));
 
-    public static async Task Until(string what, Func<Task<bool>> holds)
+    public static async Task Until(string what, Func<Task<bool>> condition)
     {
         var started = Stopwatch.GetTimestamp();
-        while (!await holds())
+        while (!await condition())
         {
-            Assert.True(Stopwatch.GetElapsedTime(started) < Patience, $"timed out after {Patience.TotalSeconds} s waiting until: {what}");
+            Assert.True(Stopwatch.GetElapsedTime(started) < WaitTimeout, $"timed out after {WaitTimeout.TotalSeconds} s waiting until: {what}");
             await Task.Delay(10);
         }
     }

@@ -18,9 +18,9 @@ public sealed class GuardEndTests : IAsyncLifetime
     public async Task DisposeAsync() => await _lab.DisposeAsync();
 
     [RootFact]
-    public async Task What_runs_is_stopped_by_its_own_signal_and_has_its_own_grace()
+    public async Task Each_instance_is_stopped_with_its_own_signal_and_grace_period()
     {
-        using var container = Process.Start("unshare", ["--pid", "--fork", "--mount-proc", "--kill-child", GuardLab.Program, "guard", "--data-dir", _lab.Folder]);
+        using var container = Process.Start("unshare", ["--pid", "--fork", "--mount-proc", "--kill-child", GuardLab.Executable, "guard", "--data-dir", _lab.Folder]);
         await DriverLab.Until("the guard serves", () => File.Exists(_lab.GuardFolder.AddressPath));
         var database = _lab.Shell("trap 'sleep 1; echo saved > saved; exit 5' INT; trap 'exit 6' TERM; echo ready > ready; while :; do sleep 0.02; done");
         var changed = _lab.Shell("trap 'exit 7' USR1; echo ready > other; while :; do sleep 0.02; done", new InstanceId("changed", 0));
@@ -34,7 +34,7 @@ public sealed class GuardEndTests : IAsyncLifetime
         await _lab.EndDaemonAsync();
 
         DriverLab.Signal(int.Parse(File.ReadAllText($"/proc/{container.Id}/task/{container.Id}/children"), CultureInfo.InvariantCulture), PosixSignals.Terminate);
-        await container.WaitForExitAsync().WaitAsync(DriverLab.Patience);
+        await container.WaitForExitAsync().WaitAsync(DriverLab.WaitTimeout);
 
         Assert.Equal("saved", await _lab.Written("saved"));
         await _lab.RestartDaemonAsync();

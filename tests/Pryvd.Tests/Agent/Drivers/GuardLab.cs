@@ -11,20 +11,20 @@ public class GuardLab : DriverLab
 
     public GuardLab() => _driver = NewDriver();
 
-    public static string Program => Path.Combine(AppContext.BaseDirectory, "pryvd");
+    public static string Executable => Path.Combine(AppContext.BaseDirectory, "pryvd");
 
     public override IDriver Driver => _driver;
 
     internal GuardFolder GuardFolder => GuardFolder.In(Folder);
 
     /// <summary>The guard's pid, or 0 if no guard is running.</summary>
-    public int GuardPid => int.TryParse(GuardFolder.Holder(), out var pid) && IsAlive(pid) ? pid : 0;
+    public int GuardPid => int.TryParse(GuardFolder.LockHolderPid(), out var pid) && IsAlive(pid) ? pid : 0;
 
     public string GuardLog => File.Exists(GuardFolder.LogPath) ? File.ReadAllText(GuardFolder.LogPath) : "";
 
-    public override string[] Output(StartOrder order)
+    public override string[] Output(StartRequest request)
     {
-        var path = Path.Combine(order.LogFolder, "current.log");
+        var path = Path.Combine(request.LogFolder, "current.log");
         return File.Exists(path) ? [.. File.ReadAllLines(path).Select(line => line.Split(' ', 3)[2])] : [];
     }
 
@@ -44,7 +44,7 @@ public class GuardLab : DriverLab
         await Until("the guard is gone", () => !IsAlive(pid));
     }
 
-    internal GuardDriver NewDriver() => new(Folder, [Program]);
+    internal GuardDriver NewDriver() => new(Folder, [Executable]);
 
     protected override async Task EndAllAsync()
     {
@@ -60,10 +60,10 @@ public class GuardLab : DriverLab
             return;
         }
 
-        var mark = GuardFolder.Mark();
+        var guardId = GuardFolder.GetOrCreateMarker();
         foreach (var key in GuardFolder.RunFiles().Select(f => RunKey.Parse(Path.GetFileName(f))!))
         {
-            foreach (var (pid, _) in ProcessTable.WithVariable(Runs.MarkVariable, new HashSet<string> { $"{Runs.MarkVariable}={mark}.{key.FileName}" }))
+            foreach (var (pid, _) in ProcessTable.WithVariable(Runs.MarkerVariable, new HashSet<string> { $"{Runs.MarkerVariable}={guardId}.{key.FileName}" }))
             {
                 _ = Sys.Kill(pid, PosixSignals.Kill);
             }

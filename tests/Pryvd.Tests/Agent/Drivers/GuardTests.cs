@@ -20,12 +20,12 @@ public sealed class GuardTests : IAsyncLifetime
     public async Task DisposeAsync() => await _lab.DisposeAsync();
 
     [Fact]
-    public async Task When_the_guard_is_killed_leased_ones_end_with_all_they_started_and_others_go_on()
+    public async Task When_the_guard_is_killed_leased_instances_die_with_their_children_and_others_keep_running()
     {
         var leased = _lab.Shell("sleep 100 & echo $! > child; wait", leaseEnd: DriverLab.BootMs() + 60_000);
-        var free = _lab.Shell("i=0; while :; do echo line $i; i=$((i+1)); sleep 0.01; done", _other);
+        var unleased = _lab.Shell("i=0; while :; do echo line $i; i=$((i+1)); sleep 0.01; done", _other);
         var leasedRun = await _lab.StartAsync(leased);
-        var freeRun = await _lab.StartAsync(free);
+        var unleasedRun = await _lab.StartAsync(unleased);
         var child = await _lab.PidWritten("child");
         await _lab.EndDaemonAsync();
         await _lab.KillGuardAsync();
@@ -33,12 +33,12 @@ public sealed class GuardTests : IAsyncLifetime
 
         await _lab.RestartDaemonAsync();
         Assert.Equal(RunEndCause.Lost, (await _lab.EndOf(leased)).Cause);
-        Assert.Equal(freeRun.Pid, (await _lab.FindAsync(free))!.Pid);
-        Assert.Null((await _lab.FindAsync(free))!.End);
-        var before = _lab.Output(free).Length;
-        await DriverLab.Until("its output goes on", () => _lab.Output(free).Length > before + 20);
-        await _lab.StopAsync(free);
-        Assert.Equal(RunEndCause.Stopped, (await _lab.EndOf(free)).Cause);
+        Assert.Equal(unleasedRun.Pid, (await _lab.FindAsync(unleased))!.Pid);
+        Assert.Null((await _lab.FindAsync(unleased))!.End);
+        var before = _lab.Output(unleased).Length;
+        await DriverLab.Until("its output goes on", () => _lab.Output(unleased).Length > before + 20);
+        await _lab.StopAsync(unleased);
+        Assert.Equal(RunEndCause.Stopped, (await _lab.EndOf(unleased)).Cause);
     }
 
     /// <summary>Only the call that starts a unit waits for systemd. All other work continues.</summary>
@@ -49,16 +49,16 @@ public sealed class GuardTests : IAsyncLifetime
         using var bus = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         bus.Bind(new UnixDomainSocketEndPoint(path));
         bus.Listen();
-        await using var driver = new GuardDriver(_lab.Folder, ["/usr/bin/env", $"DBUS_SYSTEM_BUS_ADDRESS=unix:path={path}", GuardLab.Program]);
+        await using var driver = new GuardDriver(_lab.Folder, ["/usr/bin/env", $"DBUS_SYSTEM_BUS_ADDRESS=unix:path={path}", GuardLab.Executable]);
         var end = DriverLab.BootMs() + 5_000;
-        var (kept, left) = (_lab.Shell("exec sleep 100", leaseEnd: end), _lab.Shell("exec sleep 100", _other, leaseEnd: end));
-        var run = await driver.StartAsync(kept, CancellationToken.None);
-        await driver.StartAsync(left, CancellationToken.None);
+        var (renewed, expiring) = (_lab.Shell("exec sleep 100", leaseEnd: end), _lab.Shell("exec sleep 100", _other, leaseEnd: end));
+        var run = await driver.StartAsync(renewed, CancellationToken.None);
+        await driver.StartAsync(expiring, CancellationToken.None);
 
         var unit = driver.StartAsync(_lab.Shell("exec sleep 100", new InstanceId("unit", 0)) with { Driver = Driver.Systemd }, CancellationToken.None);
-        using var caller = await bus.AcceptAsync().WaitAsync(DriverLab.Patience);
-        await driver.SetLeaseAsync(kept.Instance, kept.Run, end + 60_000, CancellationToken.None);
-        var fenced = await _lab.EndOf(left);
+        using var caller = await bus.AcceptAsync().WaitAsync(DriverLab.WaitTimeout);
+        await driver.SetLeaseAsync(renewed.Instance, renewed.Run, end + 60_000, CancellationToken.None);
+        var fenced = await _lab.EndOf(expiring);
 
         Assert.Equal((RunEndCause.Fenced, false), (fenced.Cause, unit.IsCompleted));
         Assert.InRange(fenced.EndedBootMs - end, 0, 1_000);
@@ -68,55 +68,55 @@ public sealed class GuardTests : IAsyncLifetime
     [Fact]
     public async Task Output_waits_in_the_pipe_for_the_next_guard()
     {
-        var order = _lab.Shell("echo one; while ! [ -e go ]; do sleep 0.02; done; echo two; echo said > said; exec sleep 100");
-        await _lab.StartAsync(order);
-        await DriverLab.Until("the first line is there", () => _lab.Output(order).Length == 1);
+        var request = _lab.Shell("echo one; while ! [ -e go ]; do sleep 0.02; done; echo two; echo said > said; exec sleep 100");
+        await _lab.StartAsync(request);
+        await DriverLab.Until("the first line is there", () => _lab.Output(request).Length == 1);
         await _lab.KillGuardAsync();
         File.WriteAllText(Path.Combine(_lab.Folder, "go"), "");
         await _lab.Written("said");
-        Assert.NotNull(await _lab.FindAsync(order));
+        Assert.NotNull(await _lab.FindAsync(request));
 
-        await DriverLab.Until("the second line is there", () => _lab.Output(order).Length == 2);
-        Assert.Equal(["one", "two"], _lab.Output(order));
+        await DriverLab.Until("the second line is there", () => _lab.Output(request).Length == 2);
+        Assert.Equal(["one", "two"], _lab.Output(request));
     }
 
     [Fact]
     public async Task A_run_that_ended_without_a_guard_is_lost()
     {
-        var order = _lab.Shell("while ! [ -e go ]; do sleep 0.02; done; exit 3");
-        var run = await _lab.StartAsync(order);
+        var request = _lab.Shell("while ! [ -e go ]; do sleep 0.02; done; exit 3");
+        var run = await _lab.StartAsync(request);
         await _lab.KillGuardAsync();
         File.WriteAllText(Path.Combine(_lab.Folder, "go"), "");
         await DriverLab.Until("it has ended", () => !DriverLab.IsAlive(run.Pid));
 
-        var end = await _lab.EndOf(order);
+        var end = await _lab.EndOf(request);
         Assert.Equal((RunEndCause.Lost, null), (end.Cause, end.ExitCode));
     }
 
     [Fact]
-    public async Task What_a_run_left_that_ended_without_a_guard_may_save_its_data()
+    public async Task Children_of_a_run_that_exited_without_a_guard_get_time_to_save_their_data()
     {
-        var order = _lab.Shell("(trap 'sleep 0.3; echo saved > saved; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done) & while ! [ -e go ]; do sleep 0.02; done");
-        var run = await _lab.StartAsync(order);
+        var request = _lab.Shell("(trap 'sleep 0.3; echo saved > saved; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done) & while ! [ -e go ]; do sleep 0.02; done");
+        var run = await _lab.StartAsync(request);
         await _lab.Written("ready");
         await _lab.KillGuardAsync();
         File.WriteAllText(Path.Combine(_lab.Folder, "go"), "");
         await DriverLab.Until("it has ended", () => !DriverLab.IsAlive(run.Pid));
 
-        Assert.Equal(RunEndCause.Lost, (await _lab.EndOf(order)).Cause);
+        Assert.Equal(RunEndCause.Lost, (await _lab.EndOf(request)).Cause);
         Assert.Equal("saved", await _lab.Written("saved"));
     }
 
     [Fact]
-    public async Task Killed_again_and_again_at_any_moment_it_never_runs_an_instance_twice_nor_forgets_one()
+    public async Task A_guard_that_is_killed_at_random_times_never_runs_an_instance_twice_or_forgets_one()
     {
         var random = new Random(17);
-        var orders = new List<StartOrder>();
+        var requests = new List<StartRequest>();
         for (var round = 0; round < 25; round++)
         {
-            var order = _lab.Shell("exec sleep 1000", new InstanceId("core", round % 3), round % 2 == 0 ? null : DriverLab.BootMs() + 60_000);
-            orders.Add(order);
-            var starting = Try(() => _lab.StartAsync(order));
+            var request = _lab.Shell("exec sleep 1000", new InstanceId("core", round % 3), round % 2 == 0 ? null : DriverLab.BootMs() + 60_000);
+            requests.Add(request);
+            var starting = Try(() => _lab.StartAsync(request));
             await Task.Delay(random.Next(30));
             if (_lab.GuardPid is var guard and > 0)
             {
@@ -124,20 +124,20 @@ public sealed class GuardTests : IAsyncLifetime
             }
 
             await starting;
-            await Try(() => _lab.StopAsync(orders[random.Next(orders.Count)], graceMs: random.Next(200)));
+            await Try(() => _lab.StopAsync(requests[random.Next(requests.Count)], graceMs: random.Next(200)));
         }
 
         var known = await _lab.Driver.ListAsync(CancellationToken.None);
         var alive = known.Where(i => i.End is null).ToList();
-        await DriverLab.Until("what is said to run runs, and nothing else", () => AliveOf(orders).SetEquals(alive.Where(i => DriverLab.IsAlive(i.Pid)).Select(i => i.Pid)));
+        await DriverLab.Until("what is said to run runs, and nothing else", () => AliveOf(requests).SetEquals(alive.Where(i => DriverLab.IsAlive(i.Pid)).Select(i => i.Pid)));
         Assert.Equal(alive.Count, alive.DistinctBy(i => i.Instance).Count());
     }
 
     [Fact]
-    public async Task The_watch_over_leased_ones_comes_back_when_it_is_killed()
+    public async Task The_death_watch_for_leased_instances_is_restarted_when_it_is_killed()
     {
-        var order = _lab.Shell("exec sleep 100", leaseEnd: DriverLab.BootMs() + 60_000);
-        var run = await _lab.StartAsync(order);
+        var request = _lab.Shell("exec sleep 100", leaseEnd: DriverLab.BootMs() + 60_000);
+        var run = await _lab.StartAsync(request);
         var first = 0;
         await DriverLab.Until("there is one", () => (first = DeathWatchOf(_lab.GuardPid)) > 0);
         DriverLab.Signal(first, PosixSignals.Kill);
@@ -153,12 +153,12 @@ public sealed class GuardTests : IAsyncLifetime
     /// the machine's previous uptime.
     /// </summary>
     [Fact]
-    public async Task H5_an_end_before_the_machine_was_started_anew_does_not_lie_ahead()
+    public async Task H5_an_exit_from_before_a_reboot_is_not_in_the_future()
     {
         const long longUp = 8_640_000_000;
-        var order = _lab.Shell("exit 7");
-        await _lab.StartAsync(order);
-        await _lab.EndOf(order);
+        var request = _lab.Shell("exit 7");
+        await _lab.StartAsync(request);
+        await _lab.EndOf(request);
         await _lab.EndDaemonAsync();
         await _lab.KillGuardAsync();
         var (file, record) = RunFile.Open(_lab.GuardFolder.RunFiles().Single());
@@ -167,7 +167,7 @@ public sealed class GuardTests : IAsyncLifetime
 
         await _lab.RestartDaemonAsync();
 
-        var found = (await _lab.FindAsync(order))!;
+        var found = (await _lab.FindAsync(request))!;
         Assert.Equal(7, found.End!.ExitCode);
         Assert.InRange(found.End.EndedBootMs, 0, DriverLab.BootMs());
         Assert.InRange(found.StartedBootMs, -60_000, found.End.EndedBootMs);
@@ -175,32 +175,32 @@ public sealed class GuardTests : IAsyncLifetime
 
     /// <summary>After a reboot, another program may have the same pid.</summary>
     [Fact]
-    public async Task Whoever_has_the_number_of_a_leased_one_that_is_gone_is_left_alone()
+    public async Task A_process_that_reuses_the_pid_of_a_dead_leased_instance_is_left_alone()
     {
         var leased = _lab.Shell("exec sleep 100", leaseEnd: DriverLab.BootMs() + 60_000);
-        var free = _lab.Shell("i=0; while :; do echo line $i; i=$((i+1)); sleep 0.01; done", _other);
+        var unleased = _lab.Shell("i=0; while :; do echo line $i; i=$((i+1)); sleep 0.01; done", _other);
         await _lab.StartAsync(leased);
-        var freeRun = await _lab.StartAsync(free);
+        var unleasedRun = await _lab.StartAsync(unleased);
         await _lab.EndDaemonAsync();
         await _lab.KillGuardAsync();
         var (file, record) = _lab.GuardFolder.RunFiles().Select(RunFile.Open).Single(found => found.Record!.Run.HasLeaseEndBootMs);
-        (record!.BootId, record.Run.Pid, record.Run.LeaseEndBootMs) = ("another", freeRun.Pid, 1);
+        (record!.BootId, record.Run.Pid, record.Run.LeaseEndBootMs) = ("another", unleasedRun.Pid, 1);
         file.Write(record);
 
         await _lab.RestartDaemonAsync();
 
         Assert.Equal((RunEndCause.Lost, 0L), ((await _lab.EndOf(leased)).Cause, (await _lab.EndOf(leased)).EndedBootMs));
-        var before = _lab.Output(free).Length;
-        await DriverLab.Until("its output goes on", () => _lab.Output(free).Length > before + 20);
+        var before = _lab.Output(unleased).Length;
+        await DriverLab.Until("its output goes on", () => _lab.Output(unleased).Length > before + 20);
     }
 
     [Fact]
-    public async Task A_guard_that_is_asked_to_stop_stops_leased_ones_and_leaves_the_others()
+    public async Task A_guard_that_gets_SIGTERM_stops_leased_instances_and_leaves_the_others()
     {
         var leased = _lab.Shell("trap 'echo asked > asked; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done", leaseEnd: DriverLab.BootMs() + 60_000);
-        var free = _lab.Shell("exec sleep 100", _other);
+        var unleased = _lab.Shell("exec sleep 100", _other);
         await _lab.StartAsync(leased);
-        var freeRun = await _lab.StartAsync(free);
+        var unleasedRun = await _lab.StartAsync(unleased);
         await _lab.Written("ready");
         var guard = _lab.GuardPid;
         DriverLab.Signal(guard, PosixSignals.Terminate);
@@ -208,27 +208,27 @@ public sealed class GuardTests : IAsyncLifetime
 
         Assert.Equal("asked", await _lab.Written("asked"));
         Assert.Equal((RunEndCause.Stopped, 0), ((await _lab.EndOf(leased)).Cause, (await _lab.EndOf(leased)).ExitCode));
-        Assert.Equal(freeRun.Pid, (await _lab.FindAsync(free))!.Pid);
+        Assert.Equal(unleasedRun.Pid, (await _lab.FindAsync(unleased))!.Pid);
 
         // The next guard is not the process's parent, so it cannot get the exit status, but it detects the exit immediately.
-        DriverLab.Signal(freeRun.Pid, PosixSignals.Kill);
-        Assert.Equal(RunEndCause.Lost, (await _lab.EndOf(free)).Cause);
+        DriverLab.Signal(unleasedRun.Pid, PosixSignals.Kill);
+        Assert.Equal(RunEndCause.Lost, (await _lab.EndOf(unleased)).Cause);
     }
 
     [Theory]
     [InlineData(PosixSignals.Kill)]
     [InlineData(PosixSignals.Terminate)]
-    public async Task A_call_at_the_moment_of_the_guards_end_finds_the_next_guard(int signal)
+    public async Task A_call_while_the_guard_exits_reaches_the_next_guard(int signal)
     {
-        var order = _lab.Shell("exec sleep 100");
-        await _lab.StartAsync(order);
+        var request = _lab.Shell("exec sleep 100");
+        await _lab.StartAsync(request);
         for (var round = 0; round < 5; round++)
         {
             // The last answer may have come from a guard that was already exiting.
             var guard = 0;
-            await DriverLab.Until("there is a guard", async () => await _lab.FindAsync(order) is not null && (guard = _lab.GuardPid) > 0);
+            await DriverLab.Until("there is a guard", async () => await _lab.FindAsync(request) is not null && (guard = _lab.GuardPid) > 0);
             DriverLab.Signal(guard, signal);
-            await DriverLab.Until("a guard answers", async () => await _lab.FindAsync(order) is not null);
+            await DriverLab.Until("a guard answers", async () => await _lab.FindAsync(request) is not null);
         }
     }
 
@@ -255,22 +255,22 @@ public sealed class GuardTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_second_guard_of_one_folder_refuses()
+    public async Task A_second_guard_for_the_same_folder_refuses_to_start()
     {
         await _lab.Driver.ListAsync(CancellationToken.None);
-        using var second = Process.Start(new ProcessStartInfo(GuardLab.Program, ["guard", "--data-dir", _lab.Folder]) { RedirectStandardError = true })!;
-        var words = await second.StandardError.ReadToEndAsync();
+        using var second = Process.Start(new ProcessStartInfo(GuardLab.Executable, ["guard", "--data-dir", _lab.Folder]) { RedirectStandardError = true })!;
+        var error = await second.StandardError.ReadToEndAsync();
         await second.WaitForExitAsync();
 
         Assert.Equal(1, second.ExitCode);
-        Assert.Contains($"another guard (pid {_lab.GuardPid})", words, StringComparison.Ordinal);
+        Assert.Contains($"another guard (pid {_lab.GuardPid})", error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Nonsense_on_its_socket_ends_the_connection_and_nothing_else()
+    public async Task Invalid_data_on_the_socket_only_closes_that_connection()
     {
-        var order = _lab.Shell("exec sleep 100");
-        await _lab.StartAsync(order);
+        var request = _lab.Shell("exec sleep 100");
+        await _lab.StartAsync(request);
         byte[][] hostile =
         [
             [0xff, 0xff, 0xff, 0x7f], [0xff, 0xff, 0xff, 0xff, 1, 2, 3], [4, 0, 0, 0, 0xff, 0xff, 0xff, 0xff], [0, 0, 0, 0],
@@ -295,16 +295,16 @@ public sealed class GuardTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Long_lines_go_on_in_the_next_and_logs_rotate()
+    public async Task Long_lines_are_split_and_logs_rotate()
     {
-        var order = _lab.Shell("printf é; head -c 150000 /dev/zero | tr '\\0' x; echo; echo err >&2; printf 'a\\000b\\r\\n'; i=0; while [ $i -lt 400 ]; do echo $i; i=$((i+1)); done; printf end");
-        await _lab.StartAsync(order with { Logs = new LogPolicy(16 << 10, 9) });
-        await _lab.EndOf(order);
+        var request = _lab.Shell("printf é; head -c 150000 /dev/zero | tr '\\0' x; echo; echo err >&2; printf 'a\\000b\\r\\n'; i=0; while [ $i -lt 400 ]; do echo $i; i=$((i+1)); done; printf end");
+        await _lab.StartAsync(request with { Logs = new LogPolicy(16 << 10, 9) });
+        await _lab.EndOf(request);
 
         // The two streams are read independently, so either may finish last.
-        await DriverLab.Until("all is written", () => _lab.Output(order).Intersect(["end", "err"]).Count() == 2);
+        await DriverLab.Until("all is written", () => _lab.Output(request).Intersect(["end", "err"]).Count() == 2);
 
-        var all = Directory.GetFiles(order.LogFolder).Order().SelectMany(File.ReadAllLines).ToList();
+        var all = Directory.GetFiles(request.LogFolder).Order().SelectMany(File.ReadAllLines).ToList();
         Assert.Equal("é" + new string('x', 150_000), string.Concat(all.Where(line => line.Contains('x')).Select(line => line.Split(' ')[2])));
         Assert.Contains(all, line => line.EndsWith(" stderr err", StringComparison.Ordinal));
         Assert.Contains(all, line => line.EndsWith(" a\0b", StringComparison.Ordinal));
@@ -312,13 +312,13 @@ public sealed class GuardTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Only_so_many_old_logs_are_kept()
+    public async Task The_number_of_old_logs_is_limited()
     {
-        var order = _lab.Shell("i=0; while [ $i -lt 60000 ]; do echo $i; i=$((i+1)); done");
-        await _lab.StartAsync(order with { Logs = new LogPolicy(4 << 10, 3) });
-        await _lab.EndOf(order);
+        var request = _lab.Shell("i=0; while [ $i -lt 60000 ]; do echo $i; i=$((i+1)); done");
+        await _lab.StartAsync(request with { Logs = new LogPolicy(4 << 10, 3) });
+        await _lab.EndOf(request);
 
-        Assert.InRange(Directory.GetFiles(order.LogFolder).Length, 2, 3);
+        Assert.InRange(Directory.GetFiles(request.LogFolder).Length, 2, 3);
     }
 
     private static async Task Try(Func<Task> action)
@@ -350,10 +350,10 @@ public sealed class GuardTests : IAsyncLifetime
         }
     }
 
-    private HashSet<int> AliveOf(IEnumerable<StartOrder> orders)
+    private HashSet<int> AliveOf(IEnumerable<StartRequest> requests)
     {
-        var mark = _lab.GuardFolder.Mark();
-        var lines = orders.Select(o => $"PRYVD_RUN={mark}.{o.Instance.Component}.{o.Instance.Ordinal}.{o.Run}").ToHashSet();
+        var guardId = _lab.GuardFolder.GetOrCreateMarker();
+        var lines = requests.Select(o => $"PRYVD_RUN={guardId}.{o.Instance.Component}.{o.Instance.Ordinal}.{o.Run}").ToHashSet();
         return [.. ProcessTable.WithVariable("PRYVD_RUN", lines).Select(p => p.Pid).Where(DriverLab.IsAlive)];
     }
 

@@ -8,7 +8,7 @@ internal sealed class HangingBus : IDisposable
 {
     private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly ManualResetEventSlim _answers = new(initialState: true);
-    private byte[]? _last;
+    private byte[]? _trigger;
 
     public HangingBus(string path)
     {
@@ -23,13 +23,13 @@ internal sealed class HangingBus : IDisposable
     public void Hang() => _answers.Reset();
 
     /// <summary>Hangs after the next message that contains the text. That message is delivered, but its reply is not.</summary>
-    public void HangAfter(string words) => _last = Encoding.UTF8.GetBytes(words);
+    public void HangAfter(string text) => _trigger = Encoding.UTF8.GetBytes(text);
 
-    public void GoOn() => _answers.Set();
+    public void Resume() => _answers.Set();
 
     public void Dispose()
     {
-        GoOn();
+        Resume();
         _listener.Dispose();
     }
 
@@ -40,12 +40,12 @@ internal sealed class HangingBus : IDisposable
             var caller = await _listener.AcceptAsync();
             var bus = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
             await bus.ConnectAsync(new UnixDomainSocketEndPoint("/run/dbus/system_bus_socket"));
-            _ = PassAsync(caller, bus);
-            _ = PassAsync(bus, caller);
+            _ = ForwardAsync(caller, bus);
+            _ = ForwardAsync(bus, caller);
         }
     }
 
-    private async Task PassAsync(Socket from, Socket to)
+    private async Task ForwardAsync(Socket from, Socket to)
     {
         using (from)
         using (to)
@@ -54,9 +54,9 @@ internal sealed class HangingBus : IDisposable
             while (await from.ReceiveAsync(bytes) is > 0 and var read)
             {
                 await Task.Run(_answers.Wait);
-                if (_last is { } last && bytes.AsSpan(0, read).IndexOf(last) >= 0)
+                if (_trigger is { } last && bytes.AsSpan(0, read).IndexOf(last) >= 0)
                 {
-                    _last = null;
+                    _trigger = null;
                     Hang();
                 }
 

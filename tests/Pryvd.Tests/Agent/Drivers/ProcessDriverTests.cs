@@ -6,13 +6,13 @@ public sealed class ProcessDriverTests : DriverContract
     protected override DriverLab NewLab() => new GuardLab();
 
     [RootFact]
-    public async Task Another_user_may_open_its_output_once_more()
+    public async Task A_non_root_process_can_reopen_its_stdout()
     {
-        var order = Lab.Shell("echo again > /dev/stdout");
-        await Lab.StartAsync(order with { User = "nobody", WorkingDirectory = "/" });
-        Assert.Equal(0, (await Lab.EndOf(order)).ExitCode);
+        var request = Lab.Shell("echo again > /dev/stdout");
+        await Lab.StartAsync(request with { User = "nobody", WorkingDirectory = "/" });
+        Assert.Equal(0, (await Lab.EndOf(request)).ExitCode);
 
-        await DriverLab.Until("the output is there", () => Lab.Output(order).Length == 1);
-        Assert.Equal(["again"], Lab.Output(order));
+        await DriverLab.Until("the output is there", () => Lab.Output(request).Length == 1);
+        Assert.Equal(["again"], Lab.Output(request));
     }
 }

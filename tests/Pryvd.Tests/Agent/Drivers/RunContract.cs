@@ -24,31 +24,31 @@ public abstract class RunContract : IAsyncLifetime
     public async Task DisposeAsync() => await Lab.DisposeAsync();
 
     [Fact]
-    public async Task Starts_what_was_ordered_and_lists_it()
+    public async Task Starts_the_requested_run_and_lists_it()
     {
-        var order = Lab.Shell("echo $$ > pid; exec sleep 100");
-        var started = await Lab.StartAsync(order);
+        var request = Lab.Shell("echo $$ > pid; exec sleep 100");
+        var started = await Lab.StartAsync(request);
 
-        Assert.Equal(started, await Lab.FindAsync(order));
-        Assert.Equal((order.Generation, order.SpecVersion, order.Restart), (started.Generation, started.SpecVersion, started.Restart));
+        Assert.Equal(started, await Lab.FindAsync(request));
+        Assert.Equal((request.Generation, request.SpecVersion, request.Restart), (started.Generation, started.SpecVersion, started.Restart));
         Assert.Null(started.End);
         Assert.Equal(await Lab.PidWritten("pid"), started.Pid);
         Assert.InRange(started.StartedBootMs, DriverLab.BootMs() - 30_000, DriverLab.BootMs());
     }
 
     [Fact]
-    public async Task A_start_that_comes_again_starts_nothing()
+    public async Task A_repeated_start_request_starts_nothing()
     {
-        var order = Lab.Shell("echo started >> starts; exec sleep 100");
-        var first = await Lab.StartAsync(order);
-        var again = await Lab.StartAsync(order);
+        var request = Lab.Shell("echo started >> starts; exec sleep 100");
+        var first = await Lab.StartAsync(request);
+        var again = await Lab.StartAsync(request);
 
         Assert.Equal(first, again);
         Assert.Equal("started", await Lab.Written("starts"));
     }
 
     [Fact]
-    public async Task A_second_run_of_a_living_instance_is_refused()
+    public async Task A_second_run_of_a_running_instance_is_rejected()
     {
         var first = Lab.Shell("exec sleep 100");
         var second = Lab.Shell("exec sleep 100");
@@ -60,7 +60,7 @@ public abstract class RunContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_older_run_than_one_known_is_refused()
+    public async Task A_run_older_than_a_known_run_is_rejected()
     {
         var older = Lab.Shell("exec sleep 100");
         var newer = Lab.Shell("exit 0");
@@ -82,26 +82,26 @@ public abstract class RunContract : IAsyncLifetime
     }
 
     [RootFact]
-    public async Task Runs_as_the_user_that_is_ordered()
+    public async Task Runs_as_the_requested_user()
     {
-        var order = Lab.Shell("id -un; id -gn; test -w /etc/passwd || echo may not");
-        await Lab.StartAsync(order with { User = "nobody", WorkingDirectory = "/" });
-        var end = await Lab.EndOf(order);
+        var request = Lab.Shell("id -un; id -gn; test -w /etc/passwd || echo may not");
+        await Lab.StartAsync(request with { User = "nobody", WorkingDirectory = "/" });
+        var end = await Lab.EndOf(request);
 
         Assert.Equal(0, end.ExitCode);
-        await DriverLab.Until("the output is there", () => Lab.Output(order).Length == 3);
-        Assert.Equal(["nobody", "nogroup", "may not"], Lab.Output(order));
+        await DriverLab.Until("the output is there", () => Lab.Output(request).Length == 3);
+        Assert.Equal(["nobody", "nogroup", "may not"], Lab.Output(request));
     }
 
     [Theory]
     [InlineData("exit 0", 0)]
     [InlineData("exit 42", 42)]
     [InlineData("exit 127", 127)]
-    public async Task How_it_ended_is_known(string script, int exitCode)
+    public async Task The_exit_code_is_reported(string script, int exitCode)
     {
-        var order = Lab.Shell(script);
-        await Lab.StartAsync(order);
-        var end = await Lab.EndOf(order);
+        var request = Lab.Shell(script);
+        await Lab.StartAsync(request);
+        var end = await Lab.EndOf(request);
 
         Assert.Equal((RunEndCause.Exited, exitCode, 0), (end.Cause, end.ExitCode, end.Signal));
     }
@@ -112,43 +112,43 @@ public abstract class RunContract : IAsyncLifetime
         string[] output = [];
         foreach (var (script, written) in ((string, string)[])[("echo one; exit 1", "one"), ("exit 1", "one"), ("echo two; exit 1", "two")])
         {
-            var order = Lab.Shell(script);
-            await Lab.StartAsync(order);
-            await Lab.EndOf(order);
+            var request = Lab.Shell(script);
+            await Lab.StartAsync(request);
+            await Lab.EndOf(request);
 
             // journald assigns a line to a run only when it processes the line, so wait for that before starting the next run.
-            await DriverLab.Until($"'{written}' is in the output", () => (output = Lab.Output(order)).Contains(written));
+            await DriverLab.Until($"'{written}' is in the output", () => (output = Lab.Output(request)).Contains(written));
         }
 
         Assert.Equal(["one", InstanceLog.StartsAgain, "two"], output.Distinct());
     }
 
     [Fact]
-    public async Task An_end_is_kept_until_it_is_forgotten()
+    public async Task The_exit_status_is_kept_until_the_run_is_forgotten()
     {
-        var order = Lab.Shell("exit 3");
-        await Lab.StartAsync(order);
-        await Lab.EndOf(order);
+        var request = Lab.Shell("exit 3");
+        await Lab.StartAsync(request);
+        await Lab.EndOf(request);
         await Lab.RestartDaemonAsync();
-        Assert.Equal(3, (await Lab.EndOf(order)).ExitCode);
+        Assert.Equal(3, (await Lab.EndOf(request)).ExitCode);
 
-        await Lab.Driver.ForgetAsync(order.Instance, order.Run, CancellationToken.None);
-        await Lab.Driver.ForgetAsync(order.Instance, order.Run, CancellationToken.None);
-        Assert.Null(await Lab.FindAsync(order));
+        await Lab.Driver.ForgetAsync(request.Instance, request.Run, CancellationToken.None);
+        await Lab.Driver.ForgetAsync(request.Instance, request.Run, CancellationToken.None);
+        Assert.Null(await Lab.FindAsync(request));
     }
 
     [Fact]
-    public async Task What_runs_is_not_forgotten()
+    public async Task An_active_run_cannot_be_forgotten()
     {
-        var order = Lab.Shell("exec sleep 100");
-        await Lab.StartAsync(order);
+        var request = Lab.Shell("exec sleep 100");
+        await Lab.StartAsync(request);
 
-        await Assert.ThrowsAsync<DriverException>(() => Lab.Driver.ForgetAsync(order.Instance, order.Run, CancellationToken.None));
-        Assert.NotNull(await Lab.FindAsync(order));
+        await Assert.ThrowsAsync<DriverException>(() => Lab.Driver.ForgetAsync(request.Instance, request.Run, CancellationToken.None));
+        Assert.NotNull(await Lab.FindAsync(request));
     }
 
     [Fact]
-    public async Task A_watch_tells_of_ends_before_and_after_it()
+    public async Task A_watch_reports_exits_from_before_and_after_it_started()
     {
         var before = Lab.Shell("exit 5");
         var after = Lab.Shell("while ! [ -e go ]; do sleep 0.02; done; exit 6", _other);
@@ -156,9 +156,9 @@ public abstract class RunContract : IAsyncLifetime
         await Lab.StartAsync(after);
         await Lab.EndOf(before);
 
-        using var patience = new CancellationTokenSource(DriverLab.Patience);
+        using var timeout = new CancellationTokenSource(DriverLab.WaitTimeout);
         var codes = new List<int?>();
-        await foreach (var ended in Lab.Driver.WatchAsync(patience.Token))
+        await foreach (var ended in Lab.Driver.WatchAsync(timeout.Token))
         {
             if (ended.End is null)
             {
@@ -177,106 +177,106 @@ public abstract class RunContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_stop_asks_with_the_signal()
+    public async Task A_stop_sends_the_requested_signal()
     {
-        var order = Lab.Shell("trap 'echo asked; exit 9' INT; echo ready > ready; while :; do sleep 0.02; done");
-        await Lab.StartAsync(order);
+        var request = Lab.Shell("trap 'echo asked; exit 9' INT; echo ready > ready; while :; do sleep 0.02; done");
+        await Lab.StartAsync(request);
         await Lab.Written("ready");
-        await Lab.StopAsync(order, signal: "SIGINT");
-        await Lab.StopAsync(order, signal: "SIGINT");
-        var end = await Lab.EndOf(order);
+        await Lab.StopAsync(request, signal: "SIGINT");
+        await Lab.StopAsync(request, signal: "SIGINT");
+        var end = await Lab.EndOf(request);
 
         Assert.Equal((RunEndCause.Stopped, 9), (end.Cause, end.ExitCode));
-        await Lab.StopAsync(order);
+        await Lab.StopAsync(request);
     }
 
     [Fact]
-    public async Task A_stop_that_is_asked_for_again_sends_its_signal_once()
+    public async Task A_repeated_stop_sends_its_signal_once()
     {
-        var order = Lab.Shell("trap 'echo asked >> asked' INT; trap 'exit 3' TERM; echo ready > ready; while :; do sleep 0.02; done");
-        await Lab.StartAsync(order);
+        var request = Lab.Shell("trap 'echo asked >> asked' INT; trap 'exit 3' TERM; echo ready > ready; while :; do sleep 0.02; done");
+        await Lab.StartAsync(request);
         await Lab.Written("ready");
-        await Lab.StopAsync(order, signal: "SIGINT");
+        await Lab.StopAsync(request, signal: "SIGINT");
         await Lab.Written("asked");
-        await Lab.StopAsync(order, signal: "SIGINT");
-        await Lab.StopAsync(order, signal: "SIGTERM");
+        await Lab.StopAsync(request, signal: "SIGINT");
+        await Lab.StopAsync(request, signal: "SIGTERM");
 
-        Assert.Equal(3, (await Lab.EndOf(order)).ExitCode);
+        Assert.Equal(3, (await Lab.EndOf(request)).ExitCode);
         Assert.Equal("asked", await Lab.Written("asked"));
     }
 
     [Fact]
-    public async Task After_the_grace_the_whole_group_is_killed()
+    public async Task After_the_grace_period_the_whole_process_group_is_killed()
     {
-        var order = Lab.Shell("trap '' TERM; (trap '' TERM; while :; do sleep 1; done) & echo $! > child; echo $$ > pid; while :; do sleep 1; done");
-        await Lab.StartAsync(order);
+        var request = Lab.Shell("trap '' TERM; (trap '' TERM; while :; do sleep 1; done) & echo $! > child; echo $$ > pid; while :; do sleep 1; done");
+        await Lab.StartAsync(request);
         var child = await Lab.PidWritten("child");
         await Lab.PidWritten("pid");
-        var asked = DriverLab.BootMs();
-        await Lab.StopAsync(order, graceMs: 300);
-        var end = await Lab.EndOf(order);
+        var stopRequestedMs = DriverLab.BootMs();
+        await Lab.StopAsync(request, graceMs: 300);
+        var end = await Lab.EndOf(request);
 
         Assert.Equal((RunEndCause.Stopped, 9), (end.Cause, end.Signal));
-        Assert.True(end.EndedBootMs >= asked + 300, $"it was killed after {end.EndedBootMs - asked} ms of 300");
+        Assert.True(end.EndedBootMs >= stopRequestedMs + 300, $"it was killed after {end.EndedBootMs - stopRequestedMs} ms of 300");
         await DriverLab.Until("the child is dead", () => !DriverLab.IsAlive(child));
     }
 
     [Fact]
-    public async Task When_the_program_ends_all_it_started_ends_with_it()
+    public async Task When_the_main_process_exits_its_descendants_are_killed()
     {
-        var order = Lab.Shell("sleep 100 & echo $! > child; setsid sleep 100 & echo $! > stray; while ! [ -e seen ]; do sleep 0.02; done; exit 0");
-        await Lab.StartAsync(order);
+        var request = Lab.Shell("sleep 100 & echo $! > child; setsid sleep 100 & echo $! > stray; while ! [ -e seen ]; do sleep 0.02; done; exit 0");
+        await Lab.StartAsync(request);
         var child = await Lab.PidWritten("child");
         var stray = await Lab.PidWritten("stray");
         await File.WriteAllTextAsync(Path.Combine(Lab.Folder, "seen"), "");
-        await Lab.EndOf(order);
+        await Lab.EndOf(request);
 
         await DriverLab.Until("the child is dead", () => !DriverLab.IsAlive(child));
         await DriverLab.Until("what left the group is dead", () => !DriverLab.IsAlive(stray));
     }
 
     [Fact]
-    public async Task A_lease_that_ends_fences_without_a_daemon()
+    public async Task An_expired_lease_fences_the_run_without_a_daemon()
     {
-        var order = Lab.Shell("trap '' TERM; sleep 100 & echo $! > child; echo $$ > pid; wait", leaseEnd: DriverLab.BootMs() + Lab.ShortLeaseMs);
-        var started = await Lab.StartAsync(order);
+        var request = Lab.Shell("trap '' TERM; sleep 100 & echo $! > child; echo $$ > pid; wait", leaseEnd: DriverLab.BootMs() + Lab.ShortLeaseMs);
+        var started = await Lab.StartAsync(request);
         var child = await Lab.PidWritten("child");
         await Lab.EndDaemonAsync();
         await DriverLab.Until("it is fenced", () => !DriverLab.IsAlive(started.Pid) && !DriverLab.IsAlive(child));
         var dead = DriverLab.BootMs();
 
-        Assert.InRange(dead - order.LeaseEndBootMs!.Value, 0, 500);
+        Assert.InRange(dead - request.LeaseEndBootMs!.Value, 0, 500);
         await Lab.RestartDaemonAsync();
-        Assert.Equal((RunEndCause.Fenced, 9), ((await Lab.EndOf(order)).Cause, (await Lab.EndOf(order)).Signal));
+        Assert.Equal((RunEndCause.Fenced, 9), ((await Lab.EndOf(request)).Cause, (await Lab.EndOf(request)).Signal));
     }
 
     [Fact]
-    public async Task A_lease_grows_and_never_shrinks()
+    public async Task Setting_a_lease_extends_it_but_never_shortens_it()
     {
         var first = DriverLab.BootMs() + Lab.ShortLeaseMs + 1000;
-        var order = Lab.Shell("exec sleep 100", leaseEnd: first);
-        await Lab.StartAsync(order);
+        var request = Lab.Shell("exec sleep 100", leaseEnd: first);
+        await Lab.StartAsync(request);
         var longer = first + 500;
-        await Lab.Driver.SetLeaseAsync(order.Instance, order.Run, longer, CancellationToken.None);
-        await Lab.Driver.SetLeaseAsync(order.Instance, order.Run, longer - 1000, CancellationToken.None);
-        Assert.Equal(longer, (await Lab.FindAsync(order))!.LeaseEndBootMs);
-        var end = await Lab.EndOf(order);
+        await Lab.Driver.SetLeaseAsync(request.Instance, request.Run, longer, CancellationToken.None);
+        await Lab.Driver.SetLeaseAsync(request.Instance, request.Run, longer - 1000, CancellationToken.None);
+        Assert.Equal(longer, (await Lab.FindAsync(request))!.LeaseEndBootMs);
+        var end = await Lab.EndOf(request);
 
         Assert.Equal(RunEndCause.Fenced, end.Cause);
         Assert.InRange(end.EndedBootMs - longer, 0, 500);
     }
 
     [Fact]
-    public async Task A_lease_is_shortened_when_that_is_asked_for_and_ends_then()
+    public async Task A_lease_can_be_shortened_explicitly_and_expires_at_the_new_time()
     {
-        var order = Lab.Shell("trap '' TERM; sleep 100 & echo $! > child; echo $$ > pid; wait", leaseEnd: DriverLab.BootMs() + 60_000);
-        await Lab.StartAsync(order);
+        var request = Lab.Shell("trap '' TERM; sleep 100 & echo $! > child; echo $$ > pid; wait", leaseEnd: DriverLab.BootMs() + 60_000);
+        await Lab.StartAsync(request);
         var child = await Lab.PidWritten("child");
         await Lab.RestartDaemonAsync();
         var nearer = DriverLab.BootMs() + 800;
-        await Lab.Driver.ShortenLeaseAsync(order.Instance, order.Run, nearer, CancellationToken.None);
-        Assert.Equal(nearer, (await Lab.FindAsync(order))!.LeaseEndBootMs);
-        var end = await Lab.EndOf(order);
+        await Lab.Driver.ShortenLeaseAsync(request.Instance, request.Run, nearer, CancellationToken.None);
+        Assert.Equal(nearer, (await Lab.FindAsync(request))!.LeaseEndBootMs);
+        var end = await Lab.EndOf(request);
 
         Assert.Equal(RunEndCause.Fenced, end.Cause);
         Assert.InRange(end.EndedBootMs - nearer, 0, 500);
@@ -284,25 +284,25 @@ public abstract class RunContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_start_with_an_ended_lease_is_refused() =>
+    public async Task A_start_with_an_expired_lease_is_rejected() =>
         await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(Lab.Shell("exec sleep 100", leaseEnd: DriverLab.BootMs() - 1)));
 
     [Fact]
-    public async Task Everything_of_an_instance_stands_still_until_it_is_let_go()
+    public async Task All_processes_of_an_instance_stay_frozen_until_they_are_thawed()
     {
         const string write = "while :; do echo x >> $1; sleep 0.005; done";
-        var order = Lab.Shell($"sh -c '{write}' sh child & env -i PATH=$PATH setsid sh -c '{write}' sh stray & wait");
-        await Lab.StartAsync(order);
+        var request = Lab.Shell($"sh -c '{write}' sh child & env -i PATH=$PATH setsid sh -c '{write}' sh stray & wait");
+        await Lab.StartAsync(request);
         await Lab.StartAsync(Lab.Shell($"set -- other; {write}", _other));
         await GrowsAsync("child", "stray", "other");
 
-        var held = (await Lab.Driver.HoldAsync(order.Instance, DriverLab.Patience, CancellationToken.None))!;
+        var frozen = (await Lab.Driver.FreezeAsync(request.Instance, DriverLab.WaitTimeout, CancellationToken.None))!;
         var before = (SizeOf("child"), SizeOf("stray"));
         await GrowsAsync("other");
         Assert.Equal(before, (SizeOf("child"), SizeOf("stray")));
-        var time = await held.LetGoAsync();
+        var time = await frozen.ThawAsync();
 
-        Assert.Null(time.Broken);
+        Assert.Null(time.Error);
         Assert.True(time.Time > TimeSpan.Zero);
         await GrowsAsync("child", "stray");
     }
@@ -311,17 +311,17 @@ public abstract class RunContract : IAsyncLifetime
     public async Task A_daemon_that_restarts_loses_nothing()
     {
         const string script = "i=0; while [ $i -lt 200 ]; do echo line $i; i=$((i+1)); sleep 0.005; done; exit 7";
-        var order = Lab.Shell(script);
-        var started = await Lab.StartAsync(order);
+        var request = Lab.Shell(script);
+        var started = await Lab.StartAsync(request);
         for (var restart = 0; restart < 5; restart++)
         {
             await Lab.RestartDaemonAsync();
-            Assert.Equal(started.Pid, (await Lab.FindAsync(order))!.Pid);
+            Assert.Equal(started.Pid, (await Lab.FindAsync(request))!.Pid);
         }
 
-        Assert.Equal(7, (await Lab.EndOf(order)).ExitCode);
-        await DriverLab.Until("all output is there", () => Lab.Output(order).Length == 200);
-        Assert.Equal(Enumerable.Range(0, 200).Select(i => $"line {i}"), Lab.Output(order));
+        Assert.Equal(7, (await Lab.EndOf(request)).ExitCode);
+        await DriverLab.Until("all output is there", () => Lab.Output(request).Length == 200);
+        Assert.Equal(Enumerable.Range(0, 200).Select(i => $"line {i}"), Lab.Output(request));
     }
 
     private async Task GrowsAsync(params string[] files)

@@ -11,19 +11,19 @@ public sealed class SystemdLab : GuardLab
 {
     protected override Driver Kind => Model.Components.Driver.Systemd;
 
-    public string Slice => UnitNames.Of(GuardFolder).Slice;
+    public string Slice => UnitNames.For(GuardFolder).Slice;
 
-    public string UnitOf(StartOrder order) => UnitNames.Of(GuardFolder).Unit(order.Instance.Component, order.Instance.Ordinal);
+    public string UnitOf(StartRequest request) => UnitNames.For(GuardFolder).Unit(request.Instance.Component, request.Instance.Ordinal);
 
-    internal JournalReader Journal(StartOrder order) => new(UnitOf(order));
+    internal JournalReader Journal(StartRequest request) => new(UnitOf(request));
 
-    public override string[] Output(StartOrder order) =>
-        [.. new JournalReader(UnitOf(order)).ReadAsync(0, follow: false, "", CancellationToken.None).ToBlockingEnumerable().SelectMany(lines => lines.Lines).Select(line => line.Text.ToStringUtf8())];
+    public override string[] Output(StartRequest request) =>
+        [.. new JournalReader(UnitOf(request)).ReadAsync(0, follow: false, "", CancellationToken.None).ToBlockingEnumerable().SelectMany(lines => lines.Lines).Select(line => line.Text.ToStringUtf8())];
 
     /// <summary>Returns one property of the unit, as 'systemctl show' prints it.</summary>
-    public string Shown(StartOrder order, string property) => Said("systemctl", "show", "--value", "-p", property, UnitOf(order)).Trim();
+    public string ShowProperty(StartRequest request, string property) => RunCommand("systemctl", "show", "--value", "-p", property, UnitOf(request)).Trim();
 
-    public static string Said(string program, params string[] arguments)
+    public static string RunCommand(string program, params string[] arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
         var output = process.StandardOutput.ReadToEnd();
@@ -35,8 +35,8 @@ public sealed class SystemdLab : GuardLab
     {
         var (slice, units) = (Slice, Slice.Replace(".slice", "-*", StringComparison.Ordinal));
         await base.EndAllAsync();
-        Said("systemctl", "kill", "-s", "KILL", units);
-        Said("systemctl", "stop", slice);
-        Said("systemctl", "reset-failed", units);
+        RunCommand("systemctl", "kill", "-s", "KILL", units);
+        RunCommand("systemctl", "stop", slice);
+        RunCommand("systemctl", "reset-failed", units);
     }
 }

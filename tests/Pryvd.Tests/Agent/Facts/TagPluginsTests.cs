@@ -16,7 +16,7 @@ public sealed class TagPluginsTests : IDisposable
         Plugin("20-rack", "echo zone=b; echo 'rack=r 7'; echo score=40");
         var plugins = Plugins();
 
-        await plugins.AskAsync(CancellationToken.None);
+        await plugins.RunAllAsync(CancellationToken.None);
 
         Assert.Equal(new Dictionary<string, string> { ["region"] = "eu-1", ["zone"] = "b", ["rack"] = "r 7" }.OrderBy(t => t.Key), plugins.Tags.OrderBy(t => t.Key));
         Assert.Equal(40, plugins.Score);
@@ -24,16 +24,16 @@ public sealed class TagPluginsTests : IDisposable
     }
 
     [Fact]
-    public async Task One_that_hangs_fails_or_floods_is_said_once_and_keeps_what_it_said_last()
+    public async Task A_plugin_that_hangs_fails_or_floods_is_reported_once_and_keeps_its_last_result()
     {
         Plugin("a", "echo a=1");
         Plugin("hangs", "echo hang=1; exec sleep 1000");
         Plugin("nonsense", "echo 'No Key'; echo ok=1; head -c 300000 /dev/zero");
         var plugins = Plugins();
-        await plugins.AskAsync(CancellationToken.None);
+        await plugins.RunAllAsync(CancellationToken.None);
         Plugin("a", "echo a=2; exit 3");
 
-        await plugins.AskAsync(CancellationToken.None);
+        await plugins.RunAllAsync(CancellationToken.None);
 
         Assert.Equal("1", plugins.Tags["a"]);
         Assert.Equal("1", plugins.Tags["ok"]);
@@ -44,12 +44,12 @@ public sealed class TagPluginsTests : IDisposable
     }
 
     [Fact]
-    public async Task What_others_can_write_is_not_run()
+    public async Task A_plugin_that_others_can_write_is_not_run()
     {
         Plugin("open", "echo evil=1");
         File.SetUnixFileMode(Path.Combine(_folder.In("tags"), "open"), (UnixFileMode)0b111_111_111);
         var plugins = Plugins();
-        await plugins.AskAsync(CancellationToken.None);
+        await plugins.RunAllAsync(CancellationToken.None);
         Assert.Empty(plugins.Tags);
         Assert.Contains("chmod go-w", Assert.Single(_warnings), StringComparison.Ordinal);
     }
@@ -60,7 +60,7 @@ public sealed class TagPluginsTests : IDisposable
     [InlineData(9, 0.5, 0.5, 10)]
     [InlineData(0.1, 0.02, 0.5, 20)]
     [InlineData(0.1, 0.5, 0, 0)]
-    public void A_node_is_as_well_as_the_worst_of_its_parts(double load, double memory, double disk, int score) =>
+    public void The_score_of_a_node_is_that_of_its_worst_resource(double load, double memory, double disk, int score) =>
         Assert.Equal(score, NodeMeter.Score(load, memory, disk));
 
     [Fact]

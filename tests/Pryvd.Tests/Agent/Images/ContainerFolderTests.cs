@@ -15,7 +15,7 @@ public sealed class ContainerFolderTests : IDisposable
 
     private readonly TemporaryFolder _folder = new();
 
-    private ContainerOrder Order => new(Directory.CreateDirectory(_folder.In("version")).FullName, _folder.In("home"), []);
+    private ContainerRequest Request => new(Directory.CreateDirectory(_folder.In("version")).FullName, _folder.In("home"), []);
 
     public void Dispose() => _folder.Dispose();
 
@@ -23,20 +23,20 @@ public sealed class ContainerFolderTests : IDisposable
     [Theory]
     [InlineData("/data/sub")]
     [InlineData("/data/sub/below")]
-    public void A_folder_is_refused_when_a_link_is_on_the_way_to_it(string target)
+    public void A_folder_is_rejected_if_its_path_contains_a_link(string target)
     {
         Directory.CreateDirectory(_folder.In("machine"));
         Directory.CreateDirectory(_folder.In("home/data"));
         File.CreateSymbolicLink(_folder.In("home/data/sub"), _folder.In("machine"));
 
-        var refusal = Assert.Throws<IOException>(() => NodeImages.FolderOf(Order, target, Facts(0)));
+        var error = Assert.Throws<IOException>(() => NodeImages.FolderOf(Request, target, ImageWithUser(0)));
 
-        Assert.Contains($"{_folder.In("home/data/sub")} is a link to {_folder.In("machine")}", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"{_folder.In("home/data/sub")} is a link to {_folder.In("machine")}", error.Message, StringComparison.Ordinal);
         Assert.Empty(Directory.GetFileSystemEntries(_folder.In("machine")));
     }
 
     [RootFact]
-    public void All_is_the_users_while_a_version_names_one_and_as_before_when_that_is_taken_back()
+    public void The_user_of_a_version_owns_all_files_and_a_rollback_restores_the_previous_owners()
     {
         var data = Directory.CreateDirectory(_folder.In("home/data")).FullName;
         Sh.Run($"cd {data}; mkdir -p a/b $(printf 'x\\377'); touch log a/roots a/b/roots $(printf 'x\\377/y\\376'); chown -R {App}:{App} .; chown 0:7 a/roots a/b/roots x*/y*");
@@ -44,12 +44,12 @@ public sealed class ContainerFolderTests : IDisposable
 
         foreach (var user in new[] { Other, Other, App + 10 })
         {
-            NodeImages.FolderOf(Order, "/data", Facts(user));
+            NodeImages.FolderOf(Request, "/data", ImageWithUser(user));
             Assert.All(Owners(data), line => Assert.StartsWith($"{user} ", line, StringComparison.Ordinal));
         }
 
         File.WriteAllText($"{data}/new", "");
-        NodeImages.FolderOf(Order, "/data", Facts(0));
+        NodeImages.FolderOf(Request, "/data", ImageWithUser(0));
 
         Assert.Equal(before, Owners(data).Where(line => !line.EndsWith("./new", StringComparison.Ordinal)));
         Assert.Equal(App, UserAccount.OwnerOf($"{data}/new"));
@@ -58,15 +58,15 @@ public sealed class ContainerFolderTests : IDisposable
 
     /// <summary>In the meantime the container owned the folder and could have linked to any file on the host.</summary>
     [RootFact]
-    public void What_is_given_back_is_not_looked_for_behind_a_link()
+    public void Restoring_owners_does_not_follow_links()
     {
         var (data, machine) = (Directory.CreateDirectory(_folder.In("home/data/a")).Parent!.FullName, Directory.CreateDirectory(_folder.In("machine")).FullName);
         File.WriteAllText($"{machine}/secret", "");
         Sh.Run($"cd {data}; touch a/secret; chown {App} a/secret");
-        NodeImages.FolderOf(Order, "/data", Facts(Other));
+        NodeImages.FolderOf(Request, "/data", ImageWithUser(Other));
         Sh.Run($"cd {data}; rm -r a; ln -s {machine} a");
 
-        NodeImages.FolderOf(Order, "/data", Facts(0));
+        NodeImages.FolderOf(Request, "/data", ImageWithUser(0));
 
         Assert.Equal(0u, UserAccount.OwnerOf($"{machine}/secret"));
     }
@@ -76,13 +76,13 @@ public sealed class ContainerFolderTests : IDisposable
     /// file.
     /// </summary>
     [Fact]
-    public void A_file_that_its_program_writes_begins_as_the_component_has_it_and_stays_as_the_program_leaves_it()
+    public void A_writable_file_follows_the_component_until_the_program_changes_it()
     {
         Directory.CreateDirectory(_folder.In("files"));
         Directory.CreateDirectory(_folder.In("home"));
-        var (text, order) = (_folder.In("files/state.json"), Order with
+        var (text, request) = (_folder.In("files/state.json"), Request with
         {
-            Files = _folder.In("files"), Written = ["state.json"], Folders = new Dictionary<string, string> { ["/app/state.json"] = "state.json" },
+            Files = _folder.In("files"), WritableFiles = ["state.json"], Folders = new Dictionary<string, string> { ["/app/state.json"] = "state.json" },
         });
 
         Assert.Equal("first", Start("first"));
@@ -94,7 +94,7 @@ public sealed class ContainerFolderTests : IDisposable
         string Start(string content)
         {
             File.WriteAllText(text, content);
-            return File.ReadAllText(NodeImages.FolderOf(order, "/app/state.json", Facts(0)));
+            return File.ReadAllText(NodeImages.FolderOf(request, "/app/state.json", ImageWithUser(0)));
         }
     }
 
@@ -103,7 +103,7 @@ public sealed class ContainerFolderTests : IDisposable
         ["/files", "/files/in"],
         NodeImages.Targets(["/files", "/files/in", "/files/own"], [], new Dictionary<string, string> { ["/files"] = "files", ["/files/in"] = "files/incoming", ["/files/own"] = "own" }));
 
-    private static ImageFacts Facts(uint user) => new("id", user, user, [], [], IsOurs: false);
+    private static ImageInfo ImageWithUser(uint user) => new("id", user, user, [], [], IsOurs: false);
 
     private static string[] Owners(string folder)
     {

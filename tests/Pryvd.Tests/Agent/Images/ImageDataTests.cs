@@ -13,17 +13,17 @@ public sealed class ImageDataTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-image-").FullName;
 
-    private bool _isArchivePacked;
-    private bool _areLayersPacked;
+    private bool _isArchiveCompressed;
+    private bool _areLayersCompressed;
 
     private string Version => Path.Combine(_folder, "version");
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [RootFact]
-    public void A_new_home_begins_with_what_the_layers_of_the_image_have_there()
+    public void A_new_home_is_filled_from_the_layers_of_the_image()
     {
-        var home = Filled(
+        var home = CreateHome(
             "/srv/app",
             [Entry("srv/"), Entry("./srv/app/", mode: 0b111_101_000, user: 1234), Entry("srv/app/old", "1"), Entry("srv/app/kept", "1", user: 7), Entry("srv/app/sub/"), Entry("srv/app/sub/a", "a"), Entry("srv/other", "x")],
             [Entry("srv/app/.wh.old"), Entry("srv/app/new", "2"), Entry("srv/app/kept", "2"), Link("srv/app/link", "/etc/passwd")],
@@ -36,10 +36,10 @@ public sealed class ImageDataTests : IDisposable
     }
 
     [RootFact]
-    public void What_a_layer_takes_away_above_the_folder_is_gone_in_it()
+    public void A_whiteout_above_the_folder_deletes_its_contents()
     {
-        Assert.Empty(Names(Filled("/srv/app", [Entry("srv/"), Entry("srv/app/"), Entry("srv/app/a", "a")], [Entry(".wh.srv")])));
-        Assert.Equal(["b"], Names(Filled("/srv/app", [Entry("srv/"), Entry("srv/app/"), Entry("srv/app/a", "a")], [Entry("srv/.wh..wh..opq"), Entry("srv/app/"), Entry("srv/app/b", "b")])));
+        Assert.Empty(Names(CreateHome("/srv/app", [Entry("srv/"), Entry("srv/app/"), Entry("srv/app/a", "a")], [Entry(".wh.srv")])));
+        Assert.Equal(["b"], Names(CreateHome("/srv/app", [Entry("srv/"), Entry("srv/app/"), Entry("srv/app/a", "a")], [Entry("srv/.wh..wh..opq"), Entry("srv/app/"), Entry("srv/app/b", "b")])));
     }
 
     [RootFact]
@@ -47,7 +47,7 @@ public sealed class ImageDataTests : IDisposable
     {
         var outside = Path.Combine(_folder, "outside");
         Directory.CreateDirectory(outside);
-        var home = Filled(
+        var home = CreateHome(
             "/data",
             [Entry("data/"), Link("data/way", outside), Entry("data/way/planted", "x"), Entry("data/../../planted", "x"), Link("data/stolen", "/etc/shadow", TarEntryType.HardLink)],
             [Entry("data/way/.wh..wh..opq"), Entry("data/way/later", "x")]);
@@ -57,17 +57,17 @@ public sealed class ImageDataTests : IDisposable
     }
 
     [RootFact]
-    public void An_archive_may_be_packed_and_its_layers_too()
+    public void An_archive_and_its_layers_may_be_compressed()
     {
         foreach (var (archive, layers) in new[] { (true, false), (false, true), (true, true) })
         {
-            (_isArchivePacked, _areLayersPacked) = (archive, layers);
-            Assert.Equal(["a"], Names(Filled("/srv/app", [Entry("srv/"), Entry("srv/app/"), Entry("srv/app/a", "a")])));
+            (_isArchiveCompressed, _areLayersCompressed) = (archive, layers);
+            Assert.Equal(["a"], Names(CreateHome("/srv/app", [Entry("srv/"), Entry("srv/app/"), Entry("srv/app/a", "a")])));
         }
     }
 
     [RootFact]
-    public void A_layer_that_comes_again_counts_again()
+    public void A_repeated_layer_is_applied_again()
     {
         foreach (var again in new[] { "0.tar", "link.tar" })
         {
@@ -90,7 +90,7 @@ public sealed class ImageDataTests : IDisposable
     }
 
     [RootFact]
-    public void Layers_that_nobody_can_read_are_refused_instead_of_taken_for_empty()
+    public void Unreadable_layers_are_rejected_and_not_treated_as_empty()
     {
         var archive = Path.Combine(_folder, "strange.tar");
         using (var image = new TarWriter(File.Create(archive)))
@@ -100,32 +100,32 @@ public sealed class ImageDataTests : IDisposable
         }
 
         Directory.CreateDirectory(Version);
-        var refusal = Assert.Throws<ArtifactException>(() => ImageData.Collect(archive, ["/data"], Version));
-        Assert.True(refusal.IsFinal);
-        Assert.Contains("docker save", refusal.Message, StringComparison.Ordinal);
+        var error = Assert.Throws<ArtifactException>(() => ImageData.Collect(archive, ["/data"], Version));
+        Assert.True(error.IsPermanent);
+        Assert.Contains("docker save", error.Message, StringComparison.Ordinal);
     }
 
     [RootFact]
-    public void A_home_behind_links_of_the_image_begins_with_what_is_there()
+    public void Links_in_the_image_are_resolved_when_a_home_is_filled()
     {
-        Assert.Equal(["a"], Names(Filled("/data/app", [Link("data", "var/lib"), Entry("var/"), Link("var/lib", "/srv/deep/../real"), Entry("srv/real/app/"), Entry("srv/real/app/a", "a")])));
+        Assert.Equal(["a"], Names(CreateHome("/data/app", [Link("data", "var/lib"), Entry("var/"), Link("var/lib", "/srv/deep/../real"), Entry("srv/real/app/"), Entry("srv/real/app/a", "a")])));
 
         // A folder in a higher layer replaces the link.
-        Assert.Equal(["b"], Names(Filled("/data", [Link("data", "/srv"), Entry("srv/"), Entry("srv/a", "a")], [Entry("data/"), Entry("data/b", "b")])));
-        Assert.Empty(Names(Filled("/data", [Link("data", "loop"), Link("loop", "data"), Entry("srv/a", "a")])));
+        Assert.Equal(["b"], Names(CreateHome("/data", [Link("data", "/srv"), Entry("srv/"), Entry("srv/a", "a")], [Entry("data/"), Entry("data/b", "b")])));
+        Assert.Empty(Names(CreateHome("/data", [Link("data", "loop"), Link("loop", "data"), Entry("srv/a", "a")])));
     }
 
     /// <summary>Creates a home from an image with these layers and returns its path.</summary>
-    private string Filled(string target, params TarEntry[][] layers)
+    private string CreateHome(string target, params TarEntry[][] layers)
     {
         var (archive, home) = (Path.Combine(_folder, "image.tar"), Path.Combine(_folder, Guid.NewGuid().ToString("N")));
-        using (var image = new TarWriter(_isArchivePacked ? new GZipStream(File.Create(archive), CompressionLevel.Fastest) : File.Create(archive)))
+        using (var image = new TarWriter(_isArchiveCompressed ? new GZipStream(File.Create(archive), CompressionLevel.Fastest) : File.Create(archive)))
         {
             // Only the manifest defines the order of the layers, so write them in reverse.
             for (var i = layers.Length - 1; i >= 0; i--)
             {
                 var layer = Layer(layers[i]);
-                image.WriteEntry(Entry($"{i}.tar", _areLayersPacked ? Packed(layer) : layer));
+                image.WriteEntry(Entry($"{i}.tar", _areLayersCompressed ? Compress(layer) : layer));
             }
 
             image.WriteEntry(Entry("manifest.json", $$"""[{"Config":"{{new string('0', 64)}}.json","Layers":[{{string.Join(',', layers.Select((_, i) => $"\"{i}.tar\""))}}]}]"""));
@@ -137,8 +137,8 @@ public sealed class ImageDataTests : IDisposable
         }
 
         Directory.CreateDirectory(Version);
-        var places = ImageData.Collect(archive, [target, "/elsewhere"], Version);
-        ImageData.Fill(Version, places[target], home);
+        var resolvedPaths = ImageData.Collect(archive, [target, "/elsewhere"], Version);
+        ImageData.Fill(Version, resolvedPaths[target], home);
         return home;
     }
 
@@ -153,15 +153,15 @@ public sealed class ImageDataTests : IDisposable
         return layer.ToArray();
     }
 
-    private static byte[] Packed(byte[] content)
+    private static byte[] Compress(byte[] content)
     {
-        using var packed = new MemoryStream();
-        using (var packing = new GZipStream(packed, CompressionLevel.Fastest))
+        using var compressed = new MemoryStream();
+        using (var gzip = new GZipStream(compressed, CompressionLevel.Fastest))
         {
-            packing.Write(content);
+            gzip.Write(content);
         }
 
-        return packed.ToArray();
+        return compressed.ToArray();
     }
 
     private static IEnumerable<string> Names(string home) =>

@@ -11,6 +11,6 @@ public sealed class ImageExportTests
     [InlineData("acme/core", "pull access denied for acme/core, repository does not exist or may require 'docker login'", "pryvd var set --secret registry_login.docker.io=@FILE")]
     [InlineData("registry.example:5000/core:1", "unauthorized: authentication required", "registry_login.registry.example_5000=@FILE")]
     [InlineData("registry.example/core:1", "Head \"https://registry.example/v2/core/manifests/1\": no basic auth credentials", "registry_login.registry.example=@FILE")]
-    public void When_a_registry_gives_no_image_it_is_said_what_to_do(string image, string reason, string advice) =>
+    public void A_failed_pull_comes_with_advice(string image, string reason, string advice) =>
         Assert.Contains(advice, ImageExport.AdviceFor(image, reason), StringComparison.Ordinal);
 }

@@ -21,7 +21,7 @@ public sealed class LogReaderTests : IDisposable
     [InlineData(999, 999)]
     [InlineData(1000, 1000)]
     [InlineData(5000, 1000)]
-    public async Task The_last_lines_come_over_all_files(int tail, int expected)
+    public async Task The_tail_spans_all_files(int tail, int expected)
     {
         Write(0, 1000, files: 100);
 
@@ -42,7 +42,7 @@ public sealed class LogReaderTests : IDisposable
     [InlineData("no such line")]
     [InlineData("2026-01-31T12:00:00.000Z")]
     [InlineData("2026-01-31T12:00:00.000Z stdout")]
-    public void What_the_guard_did_not_write_is_shown_as_it_is(string text)
+    public void A_line_that_the_guard_did_not_write_is_shown_unchanged(string text)
     {
         var line = LogReader.LineOf(Encoding.UTF8.GetBytes(text));
 
@@ -50,38 +50,38 @@ public sealed class LogReaderTests : IDisposable
     }
 
     [Fact]
-    public async Task A_folder_that_is_not_there_has_no_lines() =>
+    public async Task A_missing_folder_has_no_lines() =>
         Assert.Empty(await Collect(new LogReader(Path.Combine(_folder, "none"), TimeProvider.System), 10));
 
     [Fact]
     public async Task Following_misses_nothing_over_many_rotations()
     {
         const int count = 5000;
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        var writing = Task.Run(() => Write(0, count, files: 1000, pieces: 50), patience.Token);
-        var seen = new List<int>();
-        await foreach (var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(0, follow: true, after: null, patience.Token))
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        var writing = Task.Run(() => Write(0, count, files: 1000, linesPerFlush: 50), timeout.Token);
+        var received = new List<int>();
+        await foreach (var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(0, follow: true, after: null, timeout.Token))
         {
-            seen.AddRange(lines.Lines.Select(Number));
-            if (seen.Count >= count)
+            received.AddRange(lines.Lines.Select(Number));
+            if (received.Count >= count)
             {
                 break;
             }
         }
 
         await writing;
-        Assert.Equal(Enumerable.Range(0, count), seen);
+        Assert.Equal(Enumerable.Range(0, count), received);
     }
 
     [Fact]
-    public async Task Who_follows_the_last_lines_and_falls_far_behind_goes_on_at_the_end()
+    public async Task A_reader_that_follows_the_tail_and_falls_far_behind_skips_to_the_end()
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         Write(0, 10, files: 2);
-        var seen = new List<LogLine>();
-        await foreach (var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(5, follow: true, after: null, patience.Token))
+        var received = new List<LogLine>();
+        await foreach (var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(5, follow: true, after: null, timeout.Token))
         {
-            if (seen.Count == 0)
+            if (received.Count == 0)
             {
                 using var log = new InstanceLog(_folder, 64 << 20, 2);
                 for (var number = 10; number < 40_010; number++)
@@ -92,28 +92,28 @@ public sealed class LogReaderTests : IDisposable
                 log.Flush(_now);
             }
 
-            seen.AddRange(lines.Lines);
-            if (seen[^1].Stream == "stdout" && Number(seen[^1]) == 40_009)
+            received.AddRange(lines.Lines);
+            if (received[^1].Stream == "stdout" && Number(received[^1]) == 40_009)
             {
                 break;
             }
         }
 
-        Assert.Contains("were skipped here", Assert.Single(seen, line => line.Stream == "pryvd").Text.ToStringUtf8(), StringComparison.Ordinal);
-        Assert.InRange(seen.Count, 10, 1_000);
+        Assert.Contains("were skipped here", Assert.Single(received, line => line.Stream == "pryvd").Text.ToStringUtf8(), StringComparison.Ordinal);
+        Assert.InRange(received.Count, 10, 1_000);
     }
 
     [Fact]
-    public async Task Who_goes_on_after_a_position_misses_nothing_and_gets_nothing_twice()
+    public async Task Resuming_from_a_position_neither_misses_nor_repeats_lines()
     {
-        var seen = new List<int>();
+        var received = new List<int>();
         OutputPosition? after = null;
         for (var round = 0; round < 40; round++)
         {
             Write(round * 25, 25, files: 1000);
             await foreach (var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(0, follow: false, after, CancellationToken.None))
             {
-                seen.AddRange(lines.Lines.Select(Number));
+                received.AddRange(lines.Lines.Select(Number));
                 Assert.True(OutputPosition.TryParse(lines.Position, out after));
                 break;
             }
@@ -121,16 +121,16 @@ public sealed class LogReaderTests : IDisposable
 
         await foreach (var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(0, follow: false, after, CancellationToken.None))
         {
-            seen.AddRange(lines.Lines.Select(Number));
+            received.AddRange(lines.Lines.Select(Number));
         }
 
-        Assert.Equal(Enumerable.Range(0, 1000), seen);
+        Assert.Equal(Enumerable.Range(0, 1000), received);
     }
 
     [Theory]
     [InlineData(2)]
     [InlineData(1)]
-    public async Task Where_what_comes_after_a_position_was_rotated_away_that_is_said(int files)
+    public async Task Lines_lost_to_rotation_after_a_position_are_reported(int files)
     {
         Write(0, 10, files);
         OutputPosition? after = null;
@@ -139,7 +139,7 @@ public sealed class LogReaderTests : IDisposable
             Assert.True(OutputPosition.TryParse(lines.Position, out after));
         }
 
-        Write(10, 990, files, later: 1);
+        Write(10, 990, files, secondsLater: 1);
         var all = new List<LogLine>();
         await foreach (var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(0, follow: false, after, CancellationToken.None))
         {
@@ -158,10 +158,10 @@ public sealed class LogReaderTests : IDisposable
     [InlineData("0@2@head")]
     [InlineData("1@-2@head")]
     [InlineData("s=0;i=1;b=2")]
-    public void What_is_no_position_is_told_apart(string text) => Assert.False(OutputPosition.TryParse(text, out _));
+    public void An_invalid_position_is_rejected(string text) => Assert.False(OutputPosition.TryParse(text, out _));
 
     [Fact]
-    public void What_the_disk_refuses_is_counted_and_said_later()
+    public void Lines_that_cannot_be_written_are_counted_and_reported_later()
     {
         var blocked = Path.Combine(_folder, "blocked");
         File.WriteAllText(blocked, "");
@@ -172,13 +172,13 @@ public sealed class LogReaderTests : IDisposable
         }
 
         log.Flush(_now);
-        Assert.True(log.OwesWord);
+        Assert.True(log.HasUnreportedLoss);
         File.Delete(blocked);
         log.Add("stdout", "kept"u8, _now);
         log.Flush(_now);
 
         var lines = File.ReadAllLines(LogFolder.CurrentOf(Path.Combine(blocked, "logs")));
-        Assert.False(log.OwesWord);
+        Assert.False(log.HasUnreportedLoss);
         Assert.Equal(2, lines.Length);
         Assert.Contains("pryvd 3 lines lost before this: ", lines[0], StringComparison.Ordinal);
         Assert.EndsWith("stdout kept", lines[1], StringComparison.Ordinal);
@@ -199,13 +199,13 @@ public sealed class LogReaderTests : IDisposable
 
     private Task<List<LogLine>> ReadAsync(int tail) => Collect(new LogReader(_folder, TimeProvider.System), tail);
 
-    private void Write(int first, int count, int files, int pieces = 1, int later = 0)
+    private void Write(int first, int count, int files, int linesPerFlush = 1, int secondsLater = 0)
     {
         using var log = new InstanceLog(_folder, 4 << 10, files);
         for (var number = first; number < first + count; number++)
         {
-            log.Add("stdout", Encoding.UTF8.GetBytes($"line {number}"), _now.AddSeconds(later));
-            if ((number + 1) % pieces == 0)
+            log.Add("stdout", Encoding.UTF8.GetBytes($"line {number}"), _now.AddSeconds(secondsLater));
+            if ((number + 1) % linesPerFlush == 0)
             {
                 log.Flush(_now);
             }

@@ -13,21 +13,21 @@ public sealed class MeterTests
     [Fact]
     public void A_process_is_read_whatever_its_name_is()
     {
-        var process = ProcessFamilies.Parse("17 (a) b (c) S 5 17 16 0 -1 4194560 100 0 0 0 150 50 25 75 20 0 1 0 1000 2000 300\n"u8);
-        Assert.Equal(new ProcessFamilies.Process(5, 16, 3), process);
-        Assert.Null(ProcessFamilies.Parse(default));
+        var process = ProcessTreeMeter.Parse("17 (a) b (c) S 5 17 16 0 -1 4194560 100 0 0 0 150 50 25 75 20 0 1 0 1000 2000 300\n"u8);
+        Assert.Equal(new ProcessTreeMeter.Process(5, 16, 3), process);
+        Assert.Null(ProcessTreeMeter.Parse(default));
     }
 
     [Fact]
-    public void The_first_requests_of_a_host_name_count_unless_they_came_before_the_first_look()
+    public void The_first_requests_of_a_host_name_count_unless_they_came_before_the_first_poll()
     {
         var (rates, began) = (new Rates(), Stopwatch.GetTimestamp());
-        rates.Begin();
-        Assert.Equal(double.NaN, rates.OfCount("host/old", Measure.Requests, 1_000));
+        rates.StartRound();
+        Assert.Equal(double.NaN, rates.PerSecondFromZero("host/old", MetricKind.Requests, 1_000));
 
-        rates.Begin();
-        Assert.Equal(0, rates.OfCount("host/old", Measure.Requests, 1_000));
-        Assert.InRange(rates.OfCount("host/new", Measure.Requests, 50) * Stopwatch.GetElapsedTime(began).TotalSeconds, 50, double.MaxValue);
+        rates.StartRound();
+        Assert.Equal(0, rates.PerSecondFromZero("host/old", MetricKind.Requests, 1_000));
+        Assert.InRange(rates.PerSecondFromZero("host/new", MetricKind.Requests, 50) * Stopwatch.GetElapsedTime(began).TotalSeconds, 50, double.MaxValue);
     }
 
     [Fact]
@@ -62,25 +62,25 @@ public sealed class MeterTests
 
     /// <summary>The shell is a session leader, like an instance, and its child uses the memory.</summary>
     [Fact]
-    public async Task A_program_is_measured_with_what_it_started()
+    public async Task A_process_is_measured_with_its_descendants()
     {
         using var shell = Process.Start(new ProcessStartInfo("setsid", ["sh", "-c", "head -c 50m /dev/zero | tail | (sleep 60; cat) & wait"]) { RedirectStandardOutput = true })!;
         try
         {
-            var run = new DriverInstance(InstanceId.Of("web", 0), 1, 1, 1, 0, shell.Id, 0, null, null);
+            var run = new DriverInstance(InstanceId.FromNumber("web", 0), 1, 1, 1, 0, shell.Id, 0, null, null);
             var (meter, rates) = (new InstanceMeter(new ProcFile()), new Rates());
-            Measured memory = default;
+            MetricSample memory = default;
             await Within.UntilAsync(() =>
             {
-                rates.Begin();
-                memory = meter.Read([run], _ => true, rates).SingleOrDefault(one => one.Measure == Measure.Memory);
+                rates.StartRound();
+                memory = meter.Read([run], _ => true, rates).SingleOrDefault(one => one.Measure == MetricKind.Memory);
                 return memory.Value >= 50 << 20;
             });
 
             Assert.Equal("instance/web/0", memory.Subject);
             Assert.InRange(memory.Value, 50 << 20, 200 << 20);
-            rates.Begin();
-            Assert.InRange(meter.Read([run], _ => true, rates).Single(one => one.Measure == Measure.Cpu).Value, 0, 64);
+            rates.StartRound();
+            Assert.InRange(meter.Read([run], _ => true, rates).Single(one => one.Measure == MetricKind.Cpu).Value, 0, 64);
         }
         finally
         {

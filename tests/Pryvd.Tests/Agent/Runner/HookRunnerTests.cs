@@ -12,7 +12,7 @@ namespace Pryvd.Tests.Agent.Runner;
 public sealed class HookRunnerTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
-    private readonly MemoryRecords _records = MakeRunning.Cluster().Raised();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster().WithLatestVersion();
 
     [Fact]
     public async Task A_hook_has_the_environment_of_its_instance_and_its_output_is_a_result()
@@ -20,7 +20,7 @@ public sealed class HookRunnerTests : IDisposable
         Assert.Equal("ok", _records.Apply(Make.Set("cluster", "word", "\"hush\"")).Code);
         var outcome = await Run("echo $PRYVD_HOOK $PRYVD_INSTANCE $PRYVD_USER ${var.word} $(basename $PWD); echo no result >&2", readsOutput: true);
 
-        Assert.Equal((null, "export a/0 ana hush 0\n"), (outcome.Problem, outcome.Output));
+        Assert.Equal((null, "export a/0 ana hush 0\n"), (outcome.Error, outcome.Output));
     }
 
     [Theory]
@@ -29,32 +29,32 @@ public sealed class HookRunnerTests : IDisposable
     [InlineData("exit 1", "hook export exited with code 1")]
     [InlineData("echo ${var.unset}", "hook export could not be run: variable unset is not set for a on node n1")]
     [InlineData("exec sleep 60", "hook export did not finish within 1 s and was killed")]
-    public async Task A_hook_that_fails_says_why(string line, string problem) =>
-        Assert.StartsWith(problem, (await Run(line, readsOutput: false)).Problem, StringComparison.Ordinal);
+    public async Task A_hook_that_fails_says_why(string line, string error) =>
+        Assert.StartsWith(error, (await Run(line, readsOutput: false)).Error, StringComparison.Ordinal);
 
     [Fact]
-    public async Task A_program_that_is_not_there_is_named() =>
-        Assert.Contains("There is no program /no/such", (await Run(new HookSpec(["/no/such"], 1_000), readsOutput: false)).Problem, StringComparison.Ordinal);
+    public async Task A_missing_program_is_named() =>
+        Assert.Contains("There is no program /no/such", (await Run(new HookSpec(["/no/such"], 1_000), readsOutput: false)).Error, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("echo 'login as hush-hush failed' >&2; exit 3", "hook export exited with code 3: login as ${var.word} failed")]
     [InlineData("head -c 65530 /dev/zero | tr '\\0' x; printf hush-hush; exit 3", "hook export exited with code 3: xxx")]
     [InlineData("head -c 150 /dev/zero | tr '\\0' x; echo hush-hush$(head -c 195 /dev/zero | tr '\\0' y); exit 3", "hook export exited with code 3: word}yyy")]
-    public async Task The_output_of_a_hook_that_failed_has_no_secret(string line, string problem)
+    public async Task The_output_of_a_hook_that_failed_has_no_secret(string line, string error)
     {
         SetSecret("word");
-        var said = (await Run($"true ${{var.word}}; {line}", readsOutput: false)).Problem!;
-        Assert.StartsWith(problem, said, StringComparison.Ordinal);
-        Assert.DoesNotContain("hush", said, StringComparison.Ordinal);
+        var message = (await Run($"true ${{var.word}}; {line}", readsOutput: false)).Error!;
+        Assert.StartsWith(error, message, StringComparison.Ordinal);
+        Assert.DoesNotContain("hush", message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_program_that_is_not_there_is_named_as_it_was_written()
+    public async Task A_missing_program_is_named_without_expanding_variables()
     {
         SetSecret("word");
         Assert.Equal("ok", _records.Apply(Make.Set("cluster", "plain", "\"p1\"")).Code);
-        var said = (await Run(new HookSpec(["dump -p${var.word} ${var.plain}"], 1_000), readsOutput: false)).Problem!;
-        Assert.Contains("There is no program dump -p${var.word} ${var.plain} in", said, StringComparison.Ordinal);
+        var message = (await Run(new HookSpec(["dump -p${var.word} ${var.plain}"], 1_000), readsOutput: false)).Error!;
+        Assert.Contains("There is no program dump -p${var.word} ${var.plain} in", message, StringComparison.Ordinal);
     }
 
     public void Dispose() => _folder.Dispose();
@@ -70,13 +70,13 @@ public sealed class HookRunnerTests : IDisposable
 
     private Task<HookOutcome> Run(HookSpec hook, bool readsOutput)
     {
-        var spec = MakeRunning.Spec("a") with { Hooks = new Dictionary<string, HookSpec> { [HookNames.Export] = hook } };
-        Assert.Equal("ok", _records.Apply(MakeRunning.Put(spec)).Code);
-        Assert.Empty(_records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "a", 0, "n1"))).Refused);
-        var (order, node) = (_records.Assigned("a", 0), _records.State.Nodes.FindLiving("n1")!);
+        var spec = ComponentCommandBuilder.Spec("a") with { Hooks = new Dictionary<string, HookSpec> { [HookNames.Export] = hook } };
+        Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(spec)).Code);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "a", 0, "n1"))).Refused);
+        var (assignment, node) = (_records.Assigned("a", 0), _records.State.Nodes.FindActive("n1")!);
         var self = new AgentSelf(node.Id, "run", node.Name, "dc1", "10.0.0.1", "/run/pryvd.sock", new AgentPaths(_folder.Path));
-        Directory.CreateDirectory(self.Paths.DataOf(order));
-        var runner = new HookRunner(() => _records.State, () => self, new OpenedSecrets((_, _) => Task.FromResult<IReadOnlyList<string>>(["\"hush-hush\""])), driver: null);
-        return runner.RunAsync(order, HookNames.Export, new Dictionary<string, string> { [InstanceVariables.User] = "ana" }, readsOutput, CancellationToken.None);
+        Directory.CreateDirectory(self.Paths.DataOf(assignment));
+        var runner = new HookRunner(() => _records.State, () => self, new SecretCache((_, _) => Task.FromResult<IReadOnlyList<string>>(["\"hush-hush\""])), driver: null);
+        return runner.RunAsync(assignment, HookNames.Export, new Dictionary<string, string> { [InstanceVariables.User] = "ana" }, readsOutput, CancellationToken.None);
     }
 }

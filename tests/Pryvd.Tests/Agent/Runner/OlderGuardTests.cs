@@ -27,24 +27,24 @@ public sealed class OlderGuardTests : IDisposable
         var answering = AnswerAsync();
         await using var driver = new GuardDriver(_folder.Path, ["/bin/false"]);
         var program = new BoundedCommand(["/bin/sh", "-c", script], new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" }, "/") { Timeout = TimeSpan.FromMinutes(1) };
-        var said = new MemoryStream();
+        var received = new MemoryStream();
 
-        var end = await new JoinedProgram(program, driver).RunAsync(
-            (input, cancel) => input.WriteAsync("word\n"u8.ToArray(), cancel).AsTask(), (output, cancel) => output.CopyToAsync(said, cancel), CancellationToken.None);
+        var end = await new PipedProcess(program, driver).RunAsync(
+            (input, cancel) => input.WriteAsync("word\n"u8.ToArray(), cancel).AsTask(), (output, cancel) => output.CopyToAsync(received, cancel), CancellationToken.None);
 
-        Assert.Equal((exitCode, exitCode == 3 ? "gone" : "", "word\n"), (end.ExitCode, end.LastWords, Encoding.UTF8.GetString(said.ToArray())));
+        Assert.Equal((exitCode, exitCode == 3 ? "gone" : "", "word\n"), (end.ExitCode, end.StderrTail, Encoding.UTF8.GetString(received.ToArray())));
         Assert.Equal("0.1.0", driver.OtherRelease);
         _guard.Dispose();
         await Assert.ThrowsAnyAsync<Exception>(() => answering);
     }
 
     [Fact]
-    public async Task That_it_lets_nothing_stand_still_is_no_failure()
+    public async Task A_guard_that_cannot_freeze_instances_is_not_an_error()
     {
         _ = AnswerAsync();
         await using var driver = new GuardDriver(_folder.Path, ["/bin/false"]);
 
-        Assert.Null(await driver.HoldAsync(new("core", 0), TimeSpan.FromSeconds(1), CancellationToken.None));
+        Assert.Null(await driver.FreezeAsync(new("core", 0), TimeSpan.FromSeconds(1), CancellationToken.None));
     }
 
     public void Dispose()
@@ -67,7 +67,7 @@ public sealed class OlderGuardTests : IDisposable
             await stream.ReadExactlyAsync(header);
             var body = new byte[BinaryPrimitives.ReadInt32LittleEndian(header)];
             await stream.ReadExactlyAsync(body);
-            await stream.WriteAsync(GuardFrames.Of(new GuardReply { Id = GuardRequest.Parser.ParseFrom(body).Id, Welcome = new GuardWelcome { Version = 1, Release = "0.1.0" } }));
+            await stream.WriteAsync(GuardFrames.Encode(new GuardReply { Id = GuardRequest.Parser.ParseFrom(body).Id, Welcome = new GuardWelcome { Version = 1, Release = "0.1.0" } }));
         }
     }
 }

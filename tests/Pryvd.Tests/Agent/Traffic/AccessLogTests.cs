@@ -34,15 +34,15 @@ public sealed class AccessLogTests : IDisposable
     }
 
     [Fact]
-    public void T3_a_new_daemon_goes_on_where_the_last_one_was_also_over_a_rotation()
+    public void T3_a_restarted_daemon_resumes_at_the_last_offset_even_after_a_rotation()
     {
         File.AppendAllText(Path, "one\n");
         Read();
-        StartAgain();
+        Reopen();
         File.AppendAllText(Path, "two\n");
         Assert.Equal(["two"], Read());
 
-        StartAgain();
+        Reopen();
         File.AppendAllText(Path, "three\n");
         File.Move(Path, Path + ".1");
         File.AppendAllText(Path, "four\n");
@@ -64,7 +64,7 @@ public sealed class AccessLogTests : IDisposable
     }
 
     [Fact]
-    public void T3_a_file_that_was_emptied_begins_anew()
+    public void T3_a_truncated_file_is_read_from_the_start()
     {
         File.AppendAllText(Path, "one\ntwo\n");
         Read();
@@ -73,9 +73,9 @@ public sealed class AccessLogTests : IDisposable
     }
 
     [Fact]
-    public void T3_a_line_without_end_costs_nothing_and_what_follows_is_read()
+    public void T3_an_overlong_line_does_not_block_the_lines_after_it()
     {
-        File.AppendAllText(Path, new string('x', 3 * AccessLog.LongestLine) + "\nnext\n");
+        File.AppendAllText(Path, new string('x', 3 * AccessLog.MaxLineBytes) + "\nnext\n");
         Assert.Equal("next", Read()[^1]);
     }
 
@@ -86,7 +86,7 @@ public sealed class AccessLogTests : IDisposable
         var block = Enumerable.Repeat(line, 1_000).SelectMany(bytes => bytes).ToArray();
         using (var file = File.OpenWrite(Path))
         {
-            for (var written = 0L; written < AccessLog.LargeBytes; written += block.Length)
+            for (var written = 0L; written < AccessLog.TruncateAtBytes; written += block.Length)
             {
                 file.Write(block);
             }
@@ -108,7 +108,7 @@ public sealed class AccessLogTests : IDisposable
         }
 
         Assert.Equal(0, new FileInfo(Path).Length);
-        Assert.True(new FileInfo(other).Length > AccessLog.LargeBytes);
+        Assert.True(new FileInfo(other).Length > AccessLog.TruncateAtBytes);
         File.AppendAllText(Path, "next\n");
         Assert.Equal(["next"], Read());
     }
@@ -124,10 +124,10 @@ public sealed class AccessLogTests : IDisposable
         Assert.Empty(Read());
     }
 
-    private void StartAgain()
+    private void Reopen()
     {
         _log.Dispose();
-        _log = new AccessLog(Path, _log.Place);
+        _log = new AccessLog(Path, _log.Position);
     }
 
     private List<string> Read()

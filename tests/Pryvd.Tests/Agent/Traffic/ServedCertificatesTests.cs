@@ -13,9 +13,9 @@ public sealed class ServedCertificatesTests
 {
     private static readonly DateTimeOffset Now = new(2026, 12, 22, 0, 0, 0, TimeSpan.Zero);
 
-    /// <param name="life">Lifetime of the certificate, in days.</param>
-    /// <param name="left">Remaining lifetime, in days.</param>
-    /// <param name="isNamed">Whether the certificate is reported.</param>
+    /// <param name="lifetimeDays">Lifetime of the certificate, in days.</param>
+    /// <param name="remainingDays">Remaining lifetime, in days.</param>
+    /// <param name="isReported">Whether the certificate is reported.</param>
     [Theory]
     [InlineData(90, 29, false)]
     [InlineData(90, 17, true)]
@@ -24,15 +24,15 @@ public sealed class ServedCertificatesTests
     [InlineData(365, 30, false)]
     [InlineData(365, 20, true)]
     [InlineData(90, -1, true)]
-    public async Task It_is_named_once_when_whoever_renews_it_is_late(int life, int left, bool isNamed)
+    public async Task A_certificate_with_an_overdue_renewal_is_reported_once(int lifetimeDays, int remainingDays, bool isReported)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        var serving = ServeAsync(listener, Certificate(Now.AddDays(left - life), Now.AddDays(left), Names("www.example.com", "*.shop.example.com")));
+        var serving = ServeAsync(listener, Certificate(Now.AddDays(remainingDays - lifetimeDays), Now.AddDays(remainingDays), Names("www.example.com", "*.shop.example.com")));
 
-        var found = await ServedCertificates.LookAsync("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port, ["elsewhere.example.com", "under_score.example.com", "www.example.com", "{user}.shop.example.com"], Now, Task.Delay(Timeout.Infinite));
+        var found = await ServedCertificates.CheckAsync("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port, ["elsewhere.example.com", "under_score.example.com", "www.example.com", "{user}.shop.example.com"], Now, Task.Delay(Timeout.Infinite));
 
-        Assert.Equal(isNamed ? [new NodeWarning(NodeWarningKind.HttpsCertificateExpiring, "www.example.com", Now.AddDays(left).ToUnixTimeSeconds() * 1_000)] : [], found);
+        Assert.Equal(isReported ? [new NodeWarning(NodeWarningKind.HttpsCertificateExpiring, "www.example.com", Now.AddDays(remainingDays).ToUnixTimeSeconds() * 1_000)] : [], found);
         listener.Stop();
         await Assert.ThrowsAnyAsync<Exception>(() => serving);
     }
@@ -45,7 +45,7 @@ public sealed class ServedCertificatesTests
         listener.Start();
         var serving = ServeAsync(listener, Certificate(Now.AddDays(-80), Now.AddDays(1), new X509Extension("2.5.29.17", [0x30, 0x7f, 0x01], critical: false)));
 
-        Assert.Empty(await ServedCertificates.LookAsync("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port, ["www.example.com"], Now, Task.Delay(Timeout.Infinite)));
+        Assert.Empty(await ServedCertificates.CheckAsync("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port, ["www.example.com"], Now, Task.Delay(Timeout.Infinite)));
         listener.Stop();
         await Assert.ThrowsAnyAsync<Exception>(() => serving);
     }

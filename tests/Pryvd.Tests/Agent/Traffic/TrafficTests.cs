@@ -29,34 +29,34 @@ public sealed class TrafficTests
     [InlineData("{\"status\":200")]
     [InlineData("{\"status\":200,\"host\":\"\\ud800\"}")]
     [InlineData("{\"status\":1e999}")]
-    public void T3_a_broken_line_is_none(string line) => Assert.Null(Parse(line));
+    public void T3_a_malformed_line_is_ignored(string line) => Assert.Null(Parse(line));
 
     [Fact]
     public void T3_rates_are_those_of_the_last_minute_and_totals_keep_all()
     {
-        var book = new TrafficBook(_clock);
-        var key = new TrafficBook.Key("proxy/0", "core.example", "core/0");
+        var stats = new TrafficStats(_clock);
+        var key = new TrafficStats.Key("proxy/0", "core.example", "core/0");
         _clock.Advance(TimeSpan.FromSeconds(60));
         for (var i = 0; i < 100; i++)
         {
-            book.Add(key, new AccessLine("", "", i < 10 ? 500 : 200, 1_000, i < 98 ? 0.010 : 2, 0));
+            stats.Add(key, new AccessLine("", "", i < 10 ? 500 : 200, 1_000, i < 98 ? 0.010 : 2, 0));
         }
 
         // This line is read an hour late, as after downtime of the daemon.
-        book.Add(key, new AccessLine("", "", 200, 1_000, 0.010, _clock.GetUtcNow().AddHours(-1).ToUnixTimeSeconds()));
+        stats.Add(key, new AccessLine("", "", 200, 1_000, 0.010, _clock.GetUtcNow().AddHours(-1).ToUnixTimeSeconds()));
         _clock.Advance(TimeSpan.FromSeconds(10));
-        var traffic = Assert.Single(book.Read());
+        var traffic = Assert.Single(stats.Read());
         Assert.Equal((101, 10, 101_000), (traffic.Requests, traffic.Errors, traffic.Bytes));
         Assert.Equal((10, 1, 10_000), (traffic.RequestRate, traffic.ErrorRate, traffic.ByteRate));
         Assert.InRange(traffic.MedianSeconds, 0.010, 0.012);
         Assert.InRange(traffic.SlowSeconds, 2, 2.4);
-        var (host, median, late, slow) = Assert.Single(book.Times());
+        var (host, median, late, slow) = Assert.Single(stats.Latencies());
         Assert.Equal(("core.example", traffic.MedianSeconds, traffic.LateSeconds, traffic.SlowSeconds), (host, median, late, slow));
 
         _clock.Advance(TimeSpan.FromSeconds(60));
-        traffic = Assert.Single(book.Read());
+        traffic = Assert.Single(stats.Read());
         Assert.Equal((101, 0, 0), (traffic.Requests, traffic.RequestRate, traffic.SlowSeconds));
-        Assert.Empty(book.Times());
+        Assert.Empty(stats.Latencies());
     }
 
     [Theory]
@@ -68,7 +68,7 @@ public sealed class TrafficTests
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(1_000, 1_000), host: "n1.example");
-        world.PutComponent(MakeRunning.Spec("web", 1, new PortSpec("http", 8000)) with { Routes = [new RouteSpec("web.example", "http")] });
+        world.PutComponent(ComponentCommandBuilder.Spec("web", 1, new PortSpec("http", 8000)) with { Routes = [new RouteSpec("web.example", "http")] });
         world.Settle();
 
         var names = new TrafficNames(world.State, new Dictionary<string, IPAddress> { ["n1.example"] = IPAddress.Parse("10.1.2.3") });
@@ -77,19 +77,19 @@ public sealed class TrafficTests
     }
 
     [Fact]
-    public void T3_a_million_hosts_take_the_room_of_a_thousand()
+    public void T3_a_million_hosts_take_the_space_of_a_thousand()
     {
-        var book = new TrafficBook(_clock);
+        var stats = new TrafficStats(_clock);
         for (var i = 0; i < 1_000_000; i++)
         {
-            book.Add(new TrafficBook.Key("proxy/0", $"h{i}", ""), new AccessLine("", "", 200, 0, 0, 0));
+            stats.Add(new TrafficStats.Key("proxy/0", $"h{i}", ""), new AccessLine("", "", 200, 0, 0, 0));
         }
 
-        var traffic = book.Read();
-        Assert.InRange(traffic.Count, TrafficBook.MostSeries, TrafficBook.MostSeries + 1);
+        var traffic = stats.Read();
+        Assert.InRange(traffic.Count, TrafficStats.MaxSeries, TrafficStats.MaxSeries + 1);
         Assert.Equal(1_000_000, traffic.Sum(item => item.Requests));
-        book.Keep(new HashSet<string>());
-        Assert.Empty(book.Read());
+        stats.RetainProxies(new HashSet<string>());
+        Assert.Empty(stats.Read());
     }
 
     private sealed class SteppedClock : TimeProvider

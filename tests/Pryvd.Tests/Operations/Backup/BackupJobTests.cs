@@ -8,17 +8,17 @@ namespace Pryvd.Tests.Operations;
 /// <summary>S5, O3: a backup of several instances locks each one only while saving it.</summary>
 public sealed class BackupJobTests
 {
-    private readonly MemoryRecords _records = MakeRunning.Cluster(1).Raised();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster(1).WithLatestVersion();
     private readonly Dictionary<string, WorkResult> _results = [];
     private bool _hasStopped = true;
 
     public BackupJobTests()
     {
-        _records.Apply(MakeRunning.Put(MakeRunning.Spec("core", count: 3)));
+        _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 3)));
         for (var ordinal = 0; ordinal < 3; ordinal++)
         {
-            _records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "core", ordinal, "n1")));
-            _records.Apply(MakeRunning.Status("id1", _records.Assigned("core", ordinal), "healthy", homeMade: true));
+            _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1")));
+            _records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", ordinal), "healthy", homeMade: true));
         }
     }
 
@@ -27,20 +27,20 @@ public sealed class BackupJobTests
     [Fact]
     public void An_instance_can_be_moved_or_restored_before_its_turn_and_after_it()
     {
-        Begin();
-        Assert.Equal("instance/core/0", Assert.Single(Work("core/0").Subjects));
-        Assert.Equal("conflict", Start(MoveJob.Of(new("core", 0), null)));
-        Assert.Equal("ok", Start(MoveJob.Of(new("core", 1), null)));
+        StartBackup();
+        Assert.Equal("instance/core/0", Assert.Single(CompleteSave("core/0").Subjects));
+        Assert.Equal("conflict", Start(MoveJob.Create(new("core", 0), null)));
+        Assert.Equal("ok", Start(MoveJob.Create(new("core", 1), null)));
 
         // The instance that the other job has locked is saved last, after waiting for that job.
-        Assert.Equal("instance/core/2", Assert.Single(Work("core/2").Subjects));
+        Assert.Equal("instance/core/2", Assert.Single(CompleteSave("core/2").Subjects));
         Step();
         Step();
         Assert.Equal("waiting for job 2 (move), which is working on core/1", Job.Message);
         Assert.Empty(Job.Subjects);
-        Assert.Equal("ok", Start(MoveJob.Of(new("core", 0), null)));
-        End(2);
-        Work("core/1");
+        Assert.Equal("ok", Start(MoveJob.Create(new("core", 0), null)));
+        CompleteJob(2);
+        CompleteSave("core/1");
         while (Job.IsOpen)
         {
             Step();
@@ -51,12 +51,12 @@ public sealed class BackupJobTests
     }
 
     [Fact]
-    public void What_another_job_does_not_let_go_of_is_named_in_the_end()
+    public void An_instance_that_stays_locked_by_another_job_is_reported_as_not_saved()
     {
-        Begin();
-        Work("core/0");
-        Start(MoveJob.Of(new("core", 1), null));
-        Work("core/2");
+        StartBackup();
+        CompleteSave("core/0");
+        Start(MoveJob.Create(new("core", 1), null));
+        CompleteSave("core/2");
         for (var waited = 0; Job.IsOpen; waited++)
         {
             Assert.True(waited < 20);
@@ -67,70 +67,70 @@ public sealed class BackupJobTests
     }
 
     [Fact]
-    public void The_schedule_waits_for_a_backup_that_is_being_made()
+    public void The_schedule_waits_for_a_running_backup()
     {
         Assert.Equal(4, BackupJob.Next(_records.State, 10).Count);
-        Begin();
+        StartBackup();
         Assert.Empty(BackupJob.Next(_records.State, 10));
     }
 
     /// <summary>A database that was told to stop keeps writing until it has exited.</summary>
     [Fact]
-    public void What_is_being_stopped_is_saved_when_it_has_ended()
+    public void A_stopping_instance_is_saved_after_it_has_exited()
     {
-        _records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "stop", "core", 0, "n1")));
+        _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "stop", "core", 0, "n1")));
         Assert.False(_records.Assigned("core", 0).Wanted);
         _hasStopped = false;
-        Begin();
+        StartBackup();
         Step();
         Step();
         Assert.Equal(("waiting for core/0 to stop", null), (Job.Message, Job.Work));
 
         _hasStopped = true;
-        Work("core/0");
+        CompleteSave("core/0");
     }
 
     /// <summary>The warning stays until a consistent backup replaces the inconsistent one.</summary>
     [Fact]
-    public void A_backup_that_is_not_of_one_moment_says_so_in_the_job_and_in_the_status()
+    public void An_inconsistent_backup_is_reported_in_the_job_and_in_the_status()
     {
         const string torn = "not of one moment, so it may not open: there is no room";
-        Begin();
-        Work("core/0", $"1 KiB, as backup 1234; {torn}");
-        Work("core/1");
-        Work("core/2");
-        End();
+        StartBackup();
+        CompleteSave("core/0", $"1 KiB, as backup 1234; {torn}");
+        CompleteSave("core/1");
+        CompleteSave("core/2");
+        RunToEnd();
         Assert.Equal((JobState.Done, $"saved core/0, core/1, core/2; core/0 is {torn}"), (Job.State, Job.Message));
-        Assert.Equal([$"core/0 is {torn}"], BackupJob.TornNow(_records.State));
+        Assert.Equal([$"core/0 is {torn}"], BackupJob.InconsistentBackups(_records.State));
 
-        Assert.Equal("ok", Start(BackupJob.Of(_records.State, ["core/0"])));
-        Work("core/0");
-        End();
-        Assert.Empty(BackupJob.TornNow(_records.State));
+        Assert.Equal("ok", Start(BackupJob.Create(_records.State, ["core/0"])));
+        CompleteSave("core/0");
+        RunToEnd();
+        Assert.Empty(BackupJob.InconsistentBackups(_records.State));
     }
 
     [Fact]
     public void Each_of_200_failed_backups_counts_as_failed()
     {
-        _records.Apply(MakeRunning.Put(MakeRunning.Spec("many", count: 200)));
+        _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("many", count: 200)));
         var names = Enumerable.Range(0, 200).Select(ordinal => $"many/{ordinal}").ToList();
         for (var ordinal = 0; ordinal < names.Count; ordinal++)
         {
-            _records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "many", ordinal, "n1")));
+            _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "many", ordinal, "n1")));
         }
 
-        Assert.Equal("ok", Start(BackupJob.Of(_records.State, [.. names, "core/0"])));
-        names.ForEach(name => Work(name, new string('x', 100), WorkState.Failed));
-        Work("core/0");
-        End();
+        Assert.Equal("ok", Start(BackupJob.Create(_records.State, [.. names, "core/0"])));
+        names.ForEach(name => CompleteSave(name, new string('x', 100), WorkState.Failed));
+        CompleteSave("core/0");
+        RunToEnd();
 
         Assert.Equal(JobState.Failed, Job.State);
         Assert.Matches(@"^\D*1\D+201\D", Job.Message);
-        Assert.Equal(names, BackupJob.FailedNow(_records.State).Select(failure => failure.Name));
+        Assert.Equal(names, BackupJob.FailedBackups(_records.State).Select(failure => failure.Name));
         Assert.Equal(["core/0"], _records.State.Backups.Keys);
     }
 
-    private void End()
+    private void RunToEnd()
     {
         while (Job.IsOpen)
         {
@@ -138,11 +138,11 @@ public sealed class BackupJobTests
         }
     }
 
-    private void Begin() => Assert.Equal("ok", Start(BackupJob.Of(_records.State, ["core/0", "core/1", "core/2"])));
+    private void StartBackup() => Assert.Equal("ok", Start(BackupJob.Create(_records.State, ["core/0", "core/1", "core/2"])));
 
     /// <summary>Steps the job until it is saving the named instance, then completes that work.</summary>
     /// <returns>The job as it was during the save.</returns>
-    private Job Work(string name, string detail = "1 KiB", WorkState state = WorkState.Done)
+    private Job CompleteSave(string name, string detail = "1 KiB", WorkState state = WorkState.Done)
     {
         for (var steps = 0; Job.Work is null || _results.ContainsKey(Job.Work.Id); steps++)
         {
@@ -157,7 +157,7 @@ public sealed class BackupJobTests
 
     private void Step(TimeSpan waited = default)
     {
-        var input = new StepInput { State = _records.State, Waited = waited, Leader = new("id1"), Hears = _ => true, HasStopped = _ => _hasStopped, ResultOf = work => _results.GetValueOrDefault(work.Id) };
+        var input = new StepInput { State = _records.State, Waited = waited, Leader = new("id1"), IsResponsive = _ => true, HasStopped = _ => _hasStopped, ResultOf = work => _results.GetValueOrDefault(work.Id) };
         if (JobRules.Next(Job, input) is { } change)
         {
             Assert.Equal("ok", Put(change));
@@ -166,7 +166,7 @@ public sealed class BackupJobTests
 
     private string Start(Job job) => Put(new JobChange(job, []));
 
-    private void End(long id) => Assert.Equal("ok", Put(new JobChange(_records.State.Jobs[id] with { State = JobState.Done }, [])));
+    private void CompleteJob(long id) => Assert.Equal("ok", Put(new JobChange(_records.State.Jobs[id] with { State = JobState.Done }, [])));
 
-    private string Put(JobChange change) => _records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.Of(change)))).Code;
+    private string Put(JobChange change) => _records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.ToProto(change)))).Code;
 }

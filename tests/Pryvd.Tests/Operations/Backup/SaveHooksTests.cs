@@ -14,19 +14,19 @@ public sealed class SaveHooksTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task Writes_are_held_exactly_while_it_is_saved()
+    public async Task Writes_are_frozen_only_during_the_save()
     {
-        Assert.Equal("saved", await Hold("true").DuringAsync(null, _ => SaveAsync(), default));
+        Assert.Equal("saved", await CreateHooks("true").DuringAsync(null, _ => SaveAsync(), default));
         Assert.Equal(["freeze", "save", "thaw"], await LogAsync());
         Assert.False(File.Exists(_folder.In("note")));
     }
 
     [Fact]
-    public async Task They_go_on_when_the_freeze_fails_and_when_the_place_hangs()
+    public async Task Writes_resume_when_the_freeze_fails_or_the_repository_hangs()
     {
-        var refused = await Assert.ThrowsAsync<ResticException>(() => Hold("echo busy; false").DuringAsync(null, _ => SaveAsync(), default));
+        var refused = await Assert.ThrowsAsync<ResticException>(() => CreateHooks("echo busy; false").DuringAsync(null, _ => SaveAsync(), default));
         Assert.Equal("hook freeze exited with code 1: busy", refused.Message);
-        var hangs = Hold("true") with { Longest = TimeSpan.FromMilliseconds(300) };
+        var hangs = CreateHooks("true") with { Longest = TimeSpan.FromMilliseconds(300) };
         var late = await Assert.ThrowsAsync<ResticException>(() => hangs.DuringAsync(null, async stop => $"{await Task.Delay(-1, stop).ContinueWith(_ => 0, stop)}", default));
         Assert.Contains("backup of core/0 was stopped because its writes were frozen for the maximum of 0.3 s", late.Message, StringComparison.Ordinal);
         Assert.Equal(["freeze", "thaw", "freeze", "thaw"], await LogAsync());
@@ -34,26 +34,26 @@ public sealed class SaveHooksTests : IDisposable
 
     /// <summary>The daemon finds the marker file later and retries the thaw.</summary>
     [Fact]
-    public async Task A_note_is_left_where_they_could_not_be_let_go()
+    public async Task The_marker_file_remains_when_the_thaw_fails()
     {
-        await (Hold("true") with { After = Hook("thaw", "false") }).DuringAsync(null, _ => SaveAsync(), default);
+        await (CreateHooks("true") with { After = Hook("thaw", "false") }).DuringAsync(null, _ => SaveAsync(), default);
         Assert.True(File.Exists(_folder.In("note")));
     }
 
     /// <summary>A component with these hooks freezes its own writes, for snapshots as well.</summary>
     [Fact]
-    public async Task A_moment_is_between_the_hooks_and_ends_when_it_takes_too_long()
+    public async Task A_snapshot_runs_between_the_hooks_and_is_cancelled_on_timeout()
     {
-        var hooks = Hold("true") with { Moment = TimeSpan.FromMilliseconds(300) };
+        var hooks = CreateHooks("true") with { Moment = TimeSpan.FromMilliseconds(300) };
         Assert.Null(await hooks.HoldAsync(null!, _ => SaveAsync(), default));
         Assert.Contains("0.3 s (pryvd.hold_ms)", await hooks.HoldAsync(null!, stop => Task.Delay(-1, stop), default), StringComparison.Ordinal);
-        Assert.Equal("hook freeze exited with code 1: busy", await Hold("echo busy; false").HoldAsync(null!, _ => SaveAsync(), default));
+        Assert.Equal("hook freeze exited with code 1: busy", await CreateHooks("echo busy; false").HoldAsync(null!, _ => SaveAsync(), default));
 
         Assert.Equal(["freeze", "save", "thaw", "freeze", "thaw", "freeze", "thaw"], await LogAsync());
         Assert.False(File.Exists(_folder.In("note")));
     }
 
-    private SaveHooks Hold(string freeze) => new("core/0", _folder.Path, Hook("freeze", freeze)) { After = Hook("thaw", "true"), Note = _folder.In("note") };
+    private SaveHooks CreateHooks(string freeze) => new("core/0", _folder.Path, Hook("freeze", freeze)) { After = Hook("thaw", "true"), Note = _folder.In("note") };
 
     private ReadyHook Hook(string name, string more) =>
         new(name, ["/bin/sh", "-c", $"echo {name} >>log; {more}"], new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" }, _folder.Path, null, TimeSpan.FromSeconds(10), "", null);

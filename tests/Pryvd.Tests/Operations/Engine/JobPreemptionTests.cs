@@ -17,7 +17,7 @@ public sealed class JobPreemptionTests
     {
         _world.AddNode("n1", new NodeCapacity(8_000, 8_000));
         _world.AddNode("n2", new NodeCapacity(8_000, 8_000));
-        _world.PutComponent(TestSpec.Of("db", 1, HomePolicy.Standby));
+        _world.PutComponent(TestSpec.Create("db", 1, HomePolicy.Standby));
         _world.Settle();
     }
 
@@ -40,7 +40,7 @@ public sealed class JobPreemptionTests
     [MemberData(nameof(AllSteps))]
     public void A_job_gives_way_to_a_failover_and_can_be_cancelled_when_its_node_is_dead(string kind, string step)
     {
-        var job = MoveJob.Of(Db, null) with { Id = 1, Kind = kind, Step = step };
+        var job = MoveJob.Create(Db, null) with { Id = 1, Kind = kind, Step = step };
         Assert.Null(JobPreemption.BlockingJob(With(job), Assignment));
 
         KillHome();
@@ -50,8 +50,8 @@ public sealed class JobPreemptionTests
         Assert.Null(JobRules.OpenJobOn(With(preempted), Db));
         Assert.Single(Due(With(preempted), _world.Input.TimeMs));
 
-        var cancelled = JobRules.Cancel(With(job), job, isNow: true)!;
-        cancelled = cancelled.IsOpen ? JobRules.Cancel(With(cancelled), cancelled, isNow: true)! : cancelled;
+        var cancelled = JobRules.Cancel(With(job), job, stopNow: true)!;
+        cancelled = cancelled.IsOpen ? JobRules.Cancel(With(cancelled), cancelled, stopNow: true)! : cancelled;
         Assert.Equal(JobState.Cancelled, cancelled.State);
     }
 
@@ -59,7 +59,7 @@ public sealed class JobPreemptionTests
     public void A_failover_in_progress_does_not_give_way_to_another_one()
     {
         KillHome();
-        Assert.Empty(Due(With(Failovers.Of(Assignment) with { Id = 1 }), _world.Input.TimeMs));
+        Assert.Empty(Due(With(AutomaticFailovers.CreateJob(Assignment) with { Id = 1 }), _world.Input.TimeMs));
     }
 
     [Fact]
@@ -78,5 +78,5 @@ public sealed class JobPreemptionTests
     private ClusterState With(Job job) => _world.State with { Jobs = _world.State.Jobs.Add(job.Id, job) };
 
     private IEnumerable<Assignment> Due(ClusterState state, long momentMs) =>
-        Failovers.Due(state, _ => TimeSpan.FromHours(1), _ => new StandbyCopy(momentMs, 0, ""), _world.Input.TimeMs);
+        AutomaticFailovers.Due(state, _ => TimeSpan.FromHours(1), _ => new StandbyCopy(momentMs, 0, ""), _world.Input.TimeMs);
 }

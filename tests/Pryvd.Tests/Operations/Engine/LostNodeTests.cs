@@ -12,14 +12,14 @@ namespace Pryvd.Tests.Operations;
 /// </summary>
 public sealed class LostNodeTests
 {
-    private readonly MemoryRecords _records = MakeRunning.Cluster(2).Raised();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster(2).WithLatestVersion();
     private readonly Dictionary<string, WorkState> _results = [];
 
     public LostNodeTests()
     {
-        _records.Apply(MakeRunning.Put(MakeRunning.Spec("core")));
-        _records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "core", 0, "n1")));
-        _records.Apply(MakeRunning.Status("id1", Core, "healthy", homeMade: true));
+        _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
+        _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1")));
+        _records.Apply(ComponentCommandBuilder.Status("id1", Core, "healthy", homeMade: true));
     }
 
     private Assignment Core => _records.Assigned("core", 0);
@@ -29,7 +29,7 @@ public sealed class LostNodeTests
     [Fact]
     public void A_backup_does_not_wait_for_what_a_lost_node_was_saving()
     {
-        Put(new JobChange(BackupJob.Of(_records.State, ["core/0"]), []));
+        Put(new JobChange(BackupJob.Create(_records.State, ["core/0"]), []));
         Until(job => job.Work is not null);
         _records.Apply(Make.Dismiss("n1"));
         Until(job => !job.IsOpen);
@@ -37,11 +37,11 @@ public sealed class LostNodeTests
     }
 
     [Fact]
-    public void What_ran_once_on_a_lost_node_has_nothing_to_save()
+    public void A_completed_run_once_instance_on_a_lost_node_is_not_backed_up()
     {
-        _records.Apply(MakeRunning.Put(MakeRunning.Spec("migrate") with { Checks = [RunOnce.Check] }));
-        _records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "migrate", 0, "n2")));
-        _records.Apply(MakeRunning.Status("id2", _records.Assigned("migrate", 0), "stopped", StatusNote.Done.Sentence(), homeMade: true));
+        _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("migrate") with { Checks = [RunOnce.Check] }));
+        _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "migrate", 0, "n2")));
+        _records.Apply(ComponentCommandBuilder.Status("id2", _records.Assigned("migrate", 0), "stopped", StatusReason.Done.Sentence(), homeMade: true));
         Assert.Equal(["cluster", "core/0", "migrate/0"], BackupJob.Everything(_records.State));
 
         _records.Apply(Make.Dismiss("n2"));
@@ -56,28 +56,28 @@ public sealed class LostNodeTests
         Until(job => !job.IsOpen);
         Assert.Equal(JobState.Failed, Job.State);
         Assert.Contains("'pryvd component adopt core/0 --from n1:homes/core/0.moved-1'", Job.Message, StringComparison.Ordinal);
-        Assert.True(LostHome.HasNewer(LostHome.Why(_records.State, Core)));
+        Assert.True(LostHome.HasNewerData(LostHome.Explain(_records.State, Core)));
     }
 
     /// <summary>The copy is retained for a day, or longer if its node reports so. A later backup supersedes it.</summary>
     [Fact]
-    public void A_former_copy_is_named_for_as_long_as_it_is_kept()
+    public void An_old_copy_is_named_for_as_long_as_it_is_retained()
     {
         Move();
-        Assert.NotEqual("", LostHome.Former(_records.State, Core));
-        var later = _records.State with { TimeMs = _records.State.TimeMs + LostHome.KeptMs };
-        Assert.Equal("", LostHome.Former(later, Core));
+        Assert.NotEqual("", LostHome.PreviousCopyAdvice(_records.State, Core));
+        var later = _records.State with { TimeMs = _records.State.TimeMs + LostHome.DefaultRetentionMs };
+        Assert.Equal("", LostHome.PreviousCopyAdvice(later, Core));
 
-        var kept = LegacyWarningTags.Encode([new NodeWarning(NodeWarningKind.DataLeftBehind, "core/0.moved-1")]);
-        later = later with { Nodes = later.Nodes.Put(later.Nodes.FindLiving("n1")! with { ReportedTags = kept }) };
-        Assert.NotEqual("", LostHome.Former(later, Core));
-        Assert.Equal("", LostHome.Former(later with { Backups = later.Backups.SetItem("core/0", later.TimeMs) }, Core));
+        var tags = LegacyWarningTags.Encode([new NodeWarning(NodeWarningKind.DataLeftBehind, "core/0.moved-1")]);
+        later = later with { Nodes = later.Nodes.Put(later.Nodes.FindActive("n1")! with { ReportedTags = tags }) };
+        Assert.NotEqual("", LostHome.PreviousCopyAdvice(later, Core));
+        Assert.Equal("", LostHome.PreviousCopyAdvice(later with { Backups = later.Backups.SetItem("core/0", later.TimeMs) }, Core));
     }
 
     [Fact]
-    public void A_job_that_halted_for_a_person_ends_when_its_node_is_lost()
+    public void A_job_that_waits_for_an_operator_fails_when_its_node_is_lost()
     {
-        Put(new JobChange(RestoreJob.Of([Core.Instance], "0123456789abcdef", isTest: false), []));
+        Put(new JobChange(RestoreJob.Create([Core.Instance], "0123456789abcdef", isTest: false), []));
         Until(job => job.Step == "put");
         _results[JobWork.Put] = WorkState.Failed;
         Until(job => job.State == JobState.Halted);
@@ -94,7 +94,7 @@ public sealed class LostNodeTests
     public void What_a_user_had_before_a_move_is_not_deleted_when_the_new_home_is_lost()
     {
         var world = new UserMoveWorld();
-        world.Until(job => job.Step == UserMoveJob.AtHome);
+        world.Until(job => job.Step == UserMoveJob.RetentionStep);
         world.Apply(Make.Dismiss("n3"));
         world.Until(job => !job.IsOpen);
         Assert.Equal((JobState.Failed, "core/1 lost its node after ana had moved there; core/0 keeps its old copy, which will not be deleted"), (world.Job.State, world.Job.Message));
@@ -103,14 +103,14 @@ public sealed class LostNodeTests
     /// <summary>Runs a move up to its last step.</summary>
     private void Move()
     {
-        Put(new JobChange(MoveJob.Of(Core.Instance, "n2"), []));
+        Put(new JobChange(MoveJob.Create(Core.Instance, "n2"), []));
         Until(job => job.Step == "start");
         Assert.Equal((new NodeId("id2"), Job.Id), (Core.Node, Core.HomeJob));
     }
 
-    private void Until(Func<Job, bool> isSo)
+    private void Until(Func<Job, bool> condition)
     {
-        for (var steps = 0; !isSo(Job); steps++)
+        for (var steps = 0; !condition(Job); steps++)
         {
             Assert.True(steps < 50, $"{Job}");
             Step();
@@ -124,8 +124,8 @@ public sealed class LostNodeTests
             State = _records.State,
             Waited = TimeSpan.FromSeconds(4),
             Leader = new("id2"),
-            Hears = node => _records.State.Nodes.Find(node) is { IsGone: false },
-            HasStopped = held => !held.Wanted,
+            IsResponsive = node => _records.State.Nodes.Find(node) is { IsRemoved: false },
+            HasStopped = assignment => !assignment.Wanted,
             DestinationOf = (_, node) => new Destination(_records.State.Nodes.Find(node!.Value), new SortedDictionary<string, int>(), ""),
             ResultOf = work => work.Action == JobWork.Save ? null : new WorkResult(work.Id, _results.GetValueOrDefault(work.Action, WorkState.Done), "a test"),
         };
@@ -137,7 +137,7 @@ public sealed class LostNodeTests
 
     private void Put(JobChange change)
     {
-        var reply = _records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.Of(change))));
+        var reply = _records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.ToProto(change))));
         Assert.True(reply.Code == ReplyCodes.Ok && reply.Refused.Count == 0, $"{reply}");
     }
 }

@@ -24,7 +24,7 @@ public sealed class StreamTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_goes_in_comes_out_whole_and_with_the_end_of_the_program()
+    public async Task Data_passes_through_unchanged_and_the_exit_status_follows()
     {
         var sent = RandomNumberGenerator.GetBytes(5_000_000);
         using var call = await OpenAsync("cat; echo first >&2; echo last >&2; exit 3");
@@ -38,7 +38,7 @@ public sealed class StreamTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_program_may_end_before_its_input_does()
+    public async Task A_program_may_exit_before_its_input_ends()
     {
         using var call = await OpenAsync("echo enough");
 
@@ -48,18 +48,18 @@ public sealed class StreamTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_program_ends_when_its_caller_is_gone_or_another_one_takes_its_place()
+    public async Task A_program_is_killed_when_its_caller_disconnects_or_is_replaced()
     {
-        const string stays = "echo $$ > pid; exec sleep 100";
-        var first = await OpenAsync(stays);
+        const string longRunning = "echo $$ > pid; exec sleep 100";
+        var first = await OpenAsync(longRunning);
         var pid = await _lab.PidWritten("pid");
         first.Dispose();
         await DriverLab.Until("it is dead", () => !DriverLab.IsAlive(pid));
 
         File.Delete(Path.Combine(_lab.Folder, "pid"));
-        using var lost = await OpenAsync(stays);
+        using var lost = await OpenAsync(longRunning);
         pid = await _lab.PidWritten("pid");
-        using var next = await OpenAsync(stays);
+        using var next = await OpenAsync(longRunning);
 
         Assert.Equal(StatusCode.Aborted, (await Assert.ThrowsAsync<RpcException>(() => ReadAsync(lost))).StatusCode);
         await DriverLab.Until("the first one is dead", () => !DriverLab.IsAlive(pid));
@@ -88,9 +88,9 @@ public sealed class StreamTests : IAsyncLifetime
 
     private static async Task SendAsync(AsyncDuplexStreamingCall<StreamPiece, StreamPiece> call, byte[] data)
     {
-        foreach (var piece in data.Chunk(100_000))
+        foreach (var chunk in data.Chunk(100_000))
         {
-            await call.RequestStream.WriteAsync(new StreamPiece { Data = ByteString.CopyFrom(piece) });
+            await call.RequestStream.WriteAsync(new StreamPiece { Data = ByteString.CopyFrom(chunk) });
         }
 
         await call.RequestStream.CompleteAsync();

@@ -16,16 +16,16 @@ namespace Pryvd.Tests.Operations;
 public sealed class WorkRunnerTests : IAsyncLifetime
 {
     private readonly GuardLab _lab = new();
-    private readonly ConcurrentQueue<string> _begun = new();
+    private readonly ConcurrentQueue<string> _started = new();
     private readonly LocalStore _local;
-    private readonly WorkMemory _memory;
+    private readonly WorkJournal _memory;
     private CancellationTokenSource _daemon = new();
 
     public WorkRunnerTests()
     {
         Directory.CreateDirectory(Path.Combine(_lab.Folder, "logs"));
         _local = LocalStore.Open(Path.Combine(_lab.Folder, "local.db"));
-        _memory = new WorkMemory(_local);
+        _memory = new WorkJournal(_local);
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -39,131 +39,131 @@ public sealed class WorkRunnerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_command_goes_on_when_the_daemon_is_replaced_and_its_end_is_told_by_the_next_one()
+    public async Task A_command_survives_a_daemon_restart_and_the_new_daemon_reports_its_result()
     {
         var work = Command("until [ -e gate ]; do sleep .05; done; echo ran >>ran; exit 7");
-        Daemon(_lab.Driver).Look([(3, work)], _daemon.Token);
+        CreateRunner(_lab.Driver).Reconcile([(3, work)], _daemon.Token);
         await DriverLab.Until("it runs", async () => (await _lab.Driver.ListAsync(CancellationToken.None)).Count == 1);
         await StopDaemonAsync();
         await _lab.RestartDaemonAsync();
-        Daemon(_lab.Driver).Look([(3, work)], _daemon.Token);
+        CreateRunner(_lab.Driver).Reconcile([(3, work)], _daemon.Token);
         Assert.Equal(WorkState.Running, _memory.Find(work.Id)!.State);
 
         await File.WriteAllTextAsync(Path.Combine(_lab.Folder, "gate"), "");
-        Assert.Equal("exit code 7", await EndOf(work, WorkState.Failed));
+        Assert.Equal("exit code 7", await WaitForResult(work, WorkState.Failed));
         Assert.Equal(["ran"], await File.ReadAllLinesAsync(Path.Combine(_lab.Folder, "ran")));
         await DriverLab.Until("the guard has forgotten it", async () => (await _lab.Driver.ListAsync(CancellationToken.None)).Count == 0);
     }
 
     [Fact]
-    public async Task Nobody_can_know_how_a_command_ended_whose_machine_was_restarted_so_it_is_not_run_again()
+    public async Task A_command_interrupted_by_a_reboot_is_reported_as_lost_and_not_run_again()
     {
         var work = Command("echo ran >>ran; exec sleep 100");
-        Daemon(_lab.Driver).Look([(3, work)], _daemon.Token);
+        CreateRunner(_lab.Driver).Reconcile([(3, work)], _daemon.Token);
         await _lab.Written("ran");
         await StopDaemonAsync();
 
         // Simulates a reboot: the old processes are gone, and the new guard knows none of them.
         await using var other = new GuardLab();
-        Daemon(other.Driver, "second").Look([(3, work)], _daemon.Token);
-        await EndOf(work, WorkState.Lost);
+        CreateRunner(other.Driver, "second").Reconcile([(3, work)], _daemon.Token);
+        await WaitForResult(work, WorkState.Lost);
         Assert.Empty(await other.Driver.ListAsync(CancellationToken.None));
     }
 
     [Fact]
-    public async Task A_command_is_stopped_when_its_job_wants_that_and_one_that_has_not_begun_never_does()
+    public async Task A_stop_request_stops_a_running_command_and_prevents_a_pending_one()
     {
-        var (work, later, daemon) = (Command("echo ran >>ran; exec sleep 100"), Command("echo never >never", "1-8") with { Stop = true }, Daemon(_lab.Driver));
-        daemon.Look([(3, work)], _daemon.Token);
+        var (work, later, daemon) = (Command("echo ran >>ran; exec sleep 100"), Command("echo never >never", "1-8") with { Stop = true }, CreateRunner(_lab.Driver));
+        daemon.Reconcile([(3, work)], _daemon.Token);
         await _lab.Written("ran");
-        daemon.Look([(3, work with { Stop = true }), (4, later)], _daemon.Token);
-        await EndOf(work, WorkState.Failed);
-        await EndOf(later, WorkState.Failed);
+        daemon.Reconcile([(3, work with { Stop = true }), (4, later)], _daemon.Token);
+        await WaitForResult(work, WorkState.Failed);
+        await WaitForResult(later, WorkState.Failed);
         Assert.False(File.Exists(Path.Combine(_lab.Folder, "never")));
     }
 
     [Fact]
-    public async Task A_machine_on_which_nothing_would_start_the_daemon_again_is_not_rebooted_and_a_boot_ends_a_reboot()
+    public async Task A_reboot_is_refused_without_a_systemd_service_and_completes_on_the_next_boot()
     {
         var work = Command("", "1-9") with { Action = JobWork.Reboot };
-        Daemon(_lab.Driver).Look([(3, work)], _daemon.Token);
-        Assert.Contains("no service of systemd", await EndOf(work, WorkState.Failed), StringComparison.Ordinal);
+        CreateRunner(_lab.Driver).Reconcile([(3, work)], _daemon.Token);
+        Assert.Contains("no service of systemd", await WaitForResult(work, WorkState.Failed), StringComparison.Ordinal);
 
-        var begun = work with { Id = "1-10" };
-        _memory.Put(new WorkMemory.Begun(begun.Id, "first", WorkState.Running, ""));
-        Daemon(_lab.Driver, "second").Look([(3, begun)], _daemon.Token);
-        await EndOf(begun, WorkState.Done);
+        var started = work with { Id = "1-10" };
+        _memory.Put(new WorkJournal.StartedWork(started.Id, "first", WorkState.Running, ""));
+        CreateRunner(_lab.Driver, "second").Reconcile([(3, started)], _daemon.Token);
+        await WaitForResult(started, WorkState.Done);
     }
 
     [Fact]
-    public async Task Whatever_goes_wrong_with_work_its_job_hears_the_reason()
+    public async Task The_reason_for_any_failure_of_work_reaches_its_job()
     {
         Exception[] failures = [new SnapshotException("no room"), new InvalidOperationException("a fault of ours"), new OperationCanceledException("too slow"), new IOException("the disk"), new TimeoutException("the clock")];
         var kinds = failures.Select(failure => new WorkKind(failure.Message, (_, _) => Task.FromException<string>(failure))).Append(new("at once", (_, _) => throw failures[0])).ToList();
         var works = kinds.Select((kind, number) => (Job: (long)number, Work: Command("", $"1-{number + 20}") with { Action = kind.Action })).ToList();
 
-        Daemon(_lab.Driver, kinds: kinds).Look(works, _daemon.Token);
+        CreateRunner(_lab.Driver, kinds: kinds).Reconcile(works, _daemon.Token);
 
-        Assert.Equal(failures.Select(failure => failure.Message).Append("no room"), await Task.WhenAll(works.Select(item => EndOf(item.Work, WorkState.Failed))));
+        Assert.Equal(failures.Select(failure => failure.Message).Append("no room"), await Task.WhenAll(works.Select(item => WaitForResult(item.Work, WorkState.Failed))));
     }
 
     [Fact]
-    public async Task Work_waits_for_that_of_no_other_job()
+    public async Task Work_does_not_wait_for_the_work_of_other_jobs()
     {
         var gate = new TaskCompletionSource<string>();
         WorkKind[] kinds = [new("slow", (_, _) => gate.Task), new("quick", (_, _) => Task.FromResult("quick"))];
-        var (slow, quick, daemon) = (Command("") with { Action = "slow" }, Command("", "1-8") with { Action = "quick" }, Daemon(_lab.Driver, kinds: kinds));
+        var (slow, quick, daemon) = (Command("") with { Action = "slow" }, Command("", "1-8") with { Action = "quick" }, CreateRunner(_lab.Driver, kinds: kinds));
 
-        daemon.Look([(1, slow)], _daemon.Token);
-        daemon.Look([(1, slow), (2, quick)], _daemon.Token);
+        daemon.Reconcile([(1, slow)], _daemon.Token);
+        daemon.Reconcile([(1, slow), (2, quick)], _daemon.Token);
 
-        await EndOf(quick, WorkState.Done);
+        await WaitForResult(quick, WorkState.Done);
         gate.SetResult("slow");
-        await EndOf(slow, WorkState.Done);
+        await WaitForResult(slow, WorkState.Done);
     }
 
     [Fact]
-    public async Task Work_that_has_ended_does_not_begin_again_while_its_end_is_written_down()
+    public async Task Finished_work_does_not_restart_while_its_result_is_being_written()
     {
         var (ending, disk) = (new TaskCompletionSource(), new ManualResetEventSlim());
-        var (work, daemon) = (Command("") with { Action = "copy" }, Daemon(_lab.Driver, kinds: [new("copy", (_, _) => Task.FromResult("copied"))]));
-        _memory.Turned += () =>
+        var (work, daemon) = (Command("") with { Action = "copy" }, CreateRunner(_lab.Driver, kinds: [new("copy", (_, _) => Task.FromResult("copied"))]));
+        _memory.Changed += () =>
         {
             if (_memory.Find(work.Id)!.State == WorkState.Done)
             {
                 ending.TrySetResult();
-                disk.Wait(DriverLab.Patience);
+                disk.Wait(DriverLab.WaitTimeout);
             }
         };
 
-        daemon.Look([(1, work)], _daemon.Token);
-        await ending.Task.WaitAsync(DriverLab.Patience);
-        daemon.Look([(1, work)], _daemon.Token);
+        daemon.Reconcile([(1, work)], _daemon.Token);
+        await ending.Task.WaitAsync(DriverLab.WaitTimeout);
+        daemon.Reconcile([(1, work)], _daemon.Token);
         disk.Set();
-        await EndOf(work, WorkState.Done);
-        daemon.Look([(1, work)], _daemon.Token);
+        await WaitForResult(work, WorkState.Done);
+        daemon.Reconcile([(1, work)], _daemon.Token);
 
         // Once this work has finished, any work that was launched earlier has started too.
-        daemon.Look([(1, work), (2, work with { Id = "1-8" })], _daemon.Token);
-        await EndOf(work with { Id = "1-8" }, WorkState.Done);
-        Assert.Equal([work.Id, "1-8"], _begun);
+        daemon.Reconcile([(1, work), (2, work with { Id = "1-8" })], _daemon.Token);
+        await WaitForResult(work with { Id = "1-8" }, WorkState.Done);
+        Assert.Equal([work.Id, "1-8"], _started);
         disk.Dispose();
     }
 
     [Fact]
-    public async Task Work_whose_job_waits_for_a_person_does_not_begin_again_however_much_comes_later()
+    public async Task Work_of_a_halted_job_does_not_restart_however_much_later_work_runs()
     {
-        var (halted, daemon) = (Command("") with { Action = "quick" }, Daemon(_lab.Driver, kinds: [new("quick", (_, _) => Task.FromResult("done"))]));
-        daemon.Look([(1, halted)], _daemon.Token);
-        await EndOf(halted, WorkState.Done);
+        var (halted, daemon) = (Command("") with { Action = "quick" }, CreateRunner(_lab.Driver, kinds: [new("quick", (_, _) => Task.FromResult("done"))]));
+        daemon.Reconcile([(1, halted)], _daemon.Token);
+        await WaitForResult(halted, WorkState.Done);
         for (var i = 0; i < 60; i++)
         {
             var later = halted with { Id = $"1-{i + 100}" };
-            daemon.Look([(1, halted), (2, later)], _daemon.Token);
-            await EndOf(later, WorkState.Done);
+            daemon.Reconcile([(1, halted), (2, later)], _daemon.Token);
+            await WaitForResult(later, WorkState.Done);
         }
 
-        Assert.Equal(61, _begun.Count);
+        Assert.Equal(61, _started.Count);
     }
 
     [Fact]
@@ -182,15 +182,15 @@ public sealed class WorkRunnerTests : IAsyncLifetime
     private JobWork Command(string script, string id = "1-7") => new() { Id = id, Node = new NodeId("id1"), Action = JobWork.Run, Command = $"cd {_lab.Folder} && {script}" };
 
     /// <summary>Creates the runner of a newly started daemon, with the state that is on disk.</summary>
-    private WorkRunner Daemon(IDriver driver, string boot = "first", IReadOnlyList<WorkKind>? kinds = null)
+    private WorkRunner CreateRunner(IDriver driver, string boot = "first", IReadOnlyList<WorkKind>? kinds = null)
     {
         var processes = new JobProcess(driver, _memory, new AgentPaths(_lab.Folder), "n1");
-        return new WorkRunner(kinds ?? [new PeoplesCommand(processes).Kind, new Reboot(driver, isService: false).Kind], _memory, boot, FindAsync, NullLogger.Instance);
+        return new WorkRunner(kinds ?? [new RollCommandWork(processes).Kind, new Reboot(driver, isService: false).Kind], _memory, boot, FindAsync, NullLogger.Instance);
     }
 
     private Task<Job?> FindAsync(long job, JobWork work)
     {
-        _begun.Enqueue(work.Id);
+        _started.Enqueue(work.Id);
         return Task.FromResult<Job?>(new Job { Id = job, Kind = "test", Subjects = [], Values = ImmutableSortedDictionary<string, string>.Empty, Step = "test", Work = work });
     }
 
@@ -201,7 +201,7 @@ public sealed class WorkRunnerTests : IAsyncLifetime
         _daemon = new CancellationTokenSource();
     }
 
-    private async Task<string> EndOf(JobWork work, WorkState expected)
+    private async Task<string> WaitForResult(JobWork work, WorkState expected)
     {
         await DriverLab.Until($"{work.Action} has ended", () => Task.FromResult(_memory.Find(work.Id) is { State: not WorkState.Running }));
         Assert.Equal(expected, _memory.Find(work.Id)!.State);

@@ -20,25 +20,25 @@ public sealed class ChangingTreeTests : IAsyncLifetime
     private const int SeedsInCi = 6;
 
     /// <summary>Seeds run in parallel because each spends most of its time waiting.</summary>
-    private const int AtOnce = 10;
-    private const string Program = "tests/Pryvd.Tests/Operations/Move/changing_tree.py";
+    private const int Parallelism = 10;
+    private const string Script = "tests/Pryvd.Tests/Operations/Move/changing_tree.py";
 
     /// <summary>A copy that makes no progress for this long is restarted.</summary>
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(6);
 
     private readonly GuardLab _lab = new();
 
     [ProgramFact("rsync", asRoot: true)]
     [Trait("requirement", "S1")]
-    public async Task S1_a_copy_equals_the_home_at_the_moment_when_its_program_ended()
+    public async Task S1_a_copy_equals_the_home_as_it_was_when_its_program_exited()
     {
-        var (first, count) = (Number("TREE_SEED", or: 1), Number("TREE_SEEDS", or: SeedsInCi));
+        var (first, count) = (Number("TREE_SEED", fallback: 1), Number("TREE_SEEDS", fallback: SeedsInCi));
         var failed = new ConcurrentQueue<string>();
-        await Parallel.ForEachAsync(Enumerable.Range(first, count), new ParallelOptions { MaxDegreeOfParallelism = AtOnce }, async (seed, _) =>
+        await Parallel.ForEachAsync(Enumerable.Range(first, count), new ParallelOptions { MaxDegreeOfParallelism = Parallelism }, async (seed, _) =>
         {
-            if (await ProblemAsync(seed) is { Length: > 0 } problem)
+            if (await FindDifferenceAsync(seed) is { Length: > 0 } difference)
             {
-                failed.Enqueue($"make e2e-trees SEED={seed}\n{problem}");
+                failed.Enqueue($"make e2e-trees SEED={seed}\n{difference}");
             }
         });
         Assert.True(failed.IsEmpty, $"{failed.Count} of {count} copies differ from their source:\n{string.Join('\n', failed)}");
@@ -48,10 +48,10 @@ public sealed class ChangingTreeTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _lab.DisposeAsync();
 
-    private static int Number(string variable, int or) => int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : or;
+    private static int Number(string variable, int fallback) => int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : fallback;
 
     /// <returns>An empty string if the copy matches the home.</returns>
-    private async Task<string> ProblemAsync(int seed)
+    private async Task<string> FindDifferenceAsync(int seed)
     {
         var (home, copy) = ($"{_lab.Folder}/home-{seed}", $"{_lab.Folder}/copy-{seed}");
         try
@@ -69,8 +69,8 @@ public sealed class ChangingTreeTests : IAsyncLifetime
         }
         finally
         {
-            WholeFolder.Delete(home);
-            WholeFolder.Delete(copy);
+            DirectoryTree.Delete(home);
+            DirectoryTree.Delete(copy);
         }
     }
 
@@ -78,16 +78,16 @@ public sealed class ChangingTreeTests : IAsyncLifetime
     {
         var random = new Random(seed);
         using var progress = new CopyProgress($"{_lab.Folder}/progress-{seed}", TimeProvider.System);
-        var source = new TreeSource(_lab.Driver, new OfferedHome(home, $"{_lab.Folder}/rsync-{seed}.conf"), random);
-        var pass = new CopyPass(_lab.Driver, new HomeCopy(Rsync.Find("here"), copy) { Limit = 20 << 20, Patience = Silence }, progress, source);
-        var rounds = new CopyRounds(pass, new CopiedFiles(_lab.Driver, copy, $"{_lab.Folder}/lists-{seed}", new SourceWords(source, progress)));
+        var source = new TreeSource(_lab.Driver, new HomeSourceCommands(home, $"{_lab.Folder}/rsync-{seed}.conf"), random);
+        var pass = new CopyPass(_lab.Driver, new HomeCopy(Rsync.Find("here"), copy) { Limit = 20 << 20, IdleTimeout = StallTimeout }, progress, source);
+        var rounds = new CopyRounds(pass, new ChangedFileTracker(_lab.Driver, copy, $"{_lab.Folder}/lists-{seed}", new SourceReader(source, progress)));
         using var changing = Start("change", $"{seed}", home);
         try
         {
             // Repeats the initial copy to simulate daemon restarts.
             for (var starts = random.Next(1, 4); starts > 0; starts--)
             {
-                await rounds.FirstAsync(verify: random.Next(4) == 0, CancellationToken.None);
+                await rounds.CopyLiveAsync(verify: random.Next(4) == 0, CancellationToken.None);
             }
 
             Assert.False(changing.HasExited, $"seed {seed}: the program that changes the home ended by itself");
@@ -99,18 +99,18 @@ public sealed class ChangingTreeTests : IAsyncLifetime
         }
 
         source.IsLive = false;
-        await rounds.LastAsync(CancellationToken.None);
+        await rounds.CopyFinalAsync(CancellationToken.None);
     }
 
     private static Process Start(params string[] arguments) =>
-        Process.Start(new ProcessStartInfo("/usr/bin/python3", [Path.Combine(Repository.Root, Program), .. arguments]) { RedirectStandardOutput = true })!;
+        Process.Start(new ProcessStartInfo("/usr/bin/python3", [Path.Combine(Repository.Root, Script), .. arguments]) { RedirectStandardOutput = true })!;
 
     private static async Task<string> RunAsync(params string[] arguments)
     {
-        using var program = Start(arguments);
-        var said = await program.StandardOutput.ReadToEndAsync();
-        await program.WaitForExitAsync();
-        Assert.True(program.ExitCode == (said.Length > 0 ? 1 : 0), $"{arguments[0]} ended with exit code {program.ExitCode}");
-        return said;
+        using var process = Start(arguments);
+        var output = await process.StandardOutput.ReadToEndAsync();
+        await process.WaitForExitAsync();
+        Assert.True(process.ExitCode == (output.Length > 0 ? 1 : 0), $"{arguments[0]} ended with exit code {process.ExitCode}");
+        return output;
     }
 }

@@ -15,7 +15,7 @@ namespace Pryvd.Tests.Operations;
 /// </summary>
 public sealed class FormerHomesTests : IDisposable
 {
-    private const long Number = 17;
+    private const long JobId = 17;
     private static readonly DateTimeOffset Now = new(2026, 1, 1, 12, 0, 0, TimeSpan.Zero);
     private static readonly NodeId Other = new("other");
 
@@ -25,26 +25,26 @@ public sealed class FormerHomesTests : IDisposable
 
     private string Home => Paths.Home(Make.Core0);
 
-    private string Copied => CopiedHome.Begin(Paths, Make.Core0, Number);
+    private string Copied => CopiedHome.CreateStaging(Paths, Make.Core0, JobId);
 
     private HomeFolders Folders => new(Paths, "cluster-1", TimeProvider.System);
 
-    private static Assignment Order => Make.Assignment(Make.Core0, 7);
+    private static Assignment InitialAssignment => Make.Assignment(Make.Core0, 7);
 
-    private static Assignment MovedOrder => Order with { Generation = 30, HomeMade = true, HomeJob = Number };
+    private static Assignment MovedAssignment => InitialAssignment with { Generation = 30, HomeMade = true, HomeJob = JobId };
 
     [Fact]
-    public void A_home_that_was_given_away_is_put_aside_also_by_a_node_that_was_off_meanwhile_and_deleted_later()
+    public void A_moved_home_is_set_aside_and_deleted_later_even_if_the_node_was_off_during_the_move()
     {
-        Folders.Make(Order);
+        Folders.Ensure(InitialAssignment);
         File.WriteAllText($"{Home}/data", "old");
-        var state = State(MovedOrder with { Node = Other }, JobState.Done);
+        var state = State(MovedAssignment with { Node = Other }, JobState.Done);
 
-        Assert.Contains("homes/core/0.moved-17 until 2026-01-02 12:00", Assert.Single(Tidy(state, Now)), StringComparison.Ordinal);
+        Assert.Contains("homes/core/0.moved-17 until 2026-01-02 12:00", Assert.Single(CleanUp(state, Now)), StringComparison.Ordinal);
         Assert.Equal(HomeList.Empty, Folders.All());
         Assert.Equal("old", File.ReadAllText($"{Home}.moved-17/data"));
-        Assert.Empty(Tidy(state, Now.AddHours(23)));
-        Assert.Single(Tidy(state, Now.AddHours(25)));
+        Assert.Empty(CleanUp(state, Now.AddHours(23)));
+        Assert.Single(CleanUp(state, Now.AddHours(25)));
         Assert.Empty(Directory.GetDirectories(Path.GetDirectoryName(Home)!));
     }
 
@@ -52,28 +52,28 @@ public sealed class FormerHomesTests : IDisposable
     /// The old home may be the last copy, and the data that the instance would otherwise continue with may be older.
     /// </summary>
     [Fact]
-    public void A_former_home_is_kept_while_the_node_that_has_the_home_is_silent_and_for_a_while_after_that()
+    public void An_old_home_is_kept_while_the_new_node_is_dead_and_for_a_while_afterwards()
     {
-        Folders.Make(Order);
+        Folders.Ensure(InitialAssignment);
         var holder = Nodes.Find(new NodeId("id2"))!;
-        var state = State(MovedOrder with { Node = holder.Id }, JobState.Done);
+        var state = State(MovedAssignment with { Node = holder.Id }, JobState.Done);
 
-        Assert.Single(Tidy(state, Now));
-        Assert.Empty(Tidy(state with { Nodes = Nodes.Put(holder with { State = NodeState.Dead }) }, Now.AddHours(25)));
-        Assert.Empty(Tidy(state, Now.AddHours(48)));
-        Assert.Single(Tidy(state, Now.AddHours(50)));
+        Assert.Single(CleanUp(state, Now));
+        Assert.Empty(CleanUp(state with { Nodes = Nodes.Put(holder with { State = NodeState.Dead }) }, Now.AddHours(25)));
+        Assert.Empty(CleanUp(state, Now.AddHours(48)));
+        Assert.Single(CleanUp(state, Now.AddHours(50)));
     }
 
     /// <summary>S7: operators need the old home to recover the instance, possibly days later.</summary>
     [Fact]
-    public void A_former_home_is_named_and_stays_when_the_node_of_the_present_one_was_taken_out()
+    public void An_old_home_is_reported_and_kept_when_the_new_node_was_removed()
     {
-        Folders.Make(Order);
+        Folders.Ensure(InitialAssignment);
         var holder = Nodes.Find(new NodeId("id2"))!;
-        var state = State(MovedOrder with { Node = holder.Id }, JobState.Done);
-        Assert.Single(Tidy(state, Now));
+        var state = State(MovedAssignment with { Node = holder.Id }, JobState.Done);
+        Assert.Single(CleanUp(state, Now));
 
-        Assert.Contains("until 2026-01-31", Assert.Single(Tidy(state with { Nodes = Nodes.Put(holder with { State = NodeState.Decommissioned }) }, Now)), StringComparison.Ordinal);
+        Assert.Contains("until 2026-01-31", Assert.Single(CleanUp(state with { Nodes = Nodes.Put(holder with { State = NodeState.Decommissioned }) }, Now)), StringComparison.Ordinal);
         Assert.Equal(["core/0.moved-17 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
     }
 
@@ -81,18 +81,18 @@ public sealed class FormerHomesTests : IDisposable
     /// S7: the instance continued elsewhere from a backup or with no data, so the later writes exist only here.
     /// </summary>
     [Fact]
-    public void A_home_that_nobody_copied_is_put_aside_named_and_kept_for_longer()
+    public void A_home_that_was_not_copied_is_set_aside_reported_and_kept_longer()
     {
-        Folders.Make(Order);
+        Folders.Ensure(InitialAssignment);
         File.WriteAllText($"{Home}/data", "newest");
-        var state = State(MovedOrder with { Node = Other }, JobState.Done);
-        state = state with { Jobs = state.Jobs.SetItem(Number, RehomeJob.Of(Make.Core0, null) with { Id = Number, State = JobState.Done }) };
+        var state = State(MovedAssignment with { Node = Other }, JobState.Done);
+        state = state with { Jobs = state.Jobs.SetItem(JobId, RehomeJob.Create(Make.Core0, null) with { Id = JobId, State = JobState.Done }) };
 
-        Assert.Contains("homes/core/0.moved-17 until 2026-01-31", Assert.Single(Tidy(state, Now)), StringComparison.Ordinal);
+        Assert.Contains("homes/core/0.moved-17 until 2026-01-31", Assert.Single(CleanUp(state, Now)), StringComparison.Ordinal);
         Assert.Equal(["core/0.moved-17 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
-        Assert.Empty(Tidy(state, Now.AddDays(29)));
+        Assert.Empty(CleanUp(state, Now.AddDays(29)));
         Assert.Equal("newest", File.ReadAllText($"{Home}.moved-17/data"));
-        Assert.Single(Tidy(state, Now.AddDays(31)));
+        Assert.Single(CleanUp(state, Now.AddDays(31)));
         Assert.False(Directory.Exists($"{Home}.moved-17"));
     }
 
@@ -102,31 +102,31 @@ public sealed class FormerHomesTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_home_that_went_along_and_was_lost_later_is_kept_as_one_that_nobody_copied(bool wasOff)
+    public void An_old_home_whose_copy_was_lost_later_is_kept_as_if_it_had_not_been_copied(bool wasOff)
     {
-        Folders.Make(Order);
-        var moved = State(MovedOrder with { Node = Other }, JobState.Done);
-        var state = State(MovedOrder with { Node = Other, HomeJob = Number + 1 }, JobState.Done);
-        state = state with { Jobs = state.Jobs.Add(Number + 1, RehomeJob.Of(Make.Core0, null) with { Id = Number + 1, State = JobState.Done }) };
+        Folders.Ensure(InitialAssignment);
+        var moved = State(MovedAssignment with { Node = Other }, JobState.Done);
+        var state = State(MovedAssignment with { Node = Other, HomeJob = JobId + 1 }, JobState.Done);
+        state = state with { Jobs = state.Jobs.Add(JobId + 1, RehomeJob.Create(Make.Core0, null) with { Id = JobId + 1, State = JobState.Done }) };
         if (!wasOff)
         {
-            Assert.Contains("until 2026-01-02", Assert.Single(Tidy(moved, Now)), StringComparison.Ordinal);
+            Assert.Contains("until 2026-01-02", Assert.Single(CleanUp(moved, Now)), StringComparison.Ordinal);
         }
 
-        Assert.Contains("until 2026-01-31", Assert.Single(Tidy(state, Now)), StringComparison.Ordinal);
-        Assert.Equal([$"core/0.moved-{(wasOff ? Number + 1 : Number)} 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
-        Assert.Empty(Tidy(state, Now.AddDays(29)));
+        Assert.Contains("until 2026-01-31", Assert.Single(CleanUp(state, Now)), StringComparison.Ordinal);
+        Assert.Equal([$"core/0.moved-{(wasOff ? JobId + 1 : JobId)} 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
+        Assert.Empty(CleanUp(state, Now.AddDays(29)));
     }
 
     [Fact]
-    public void A_home_stays_where_the_cluster_says_that_it_is_or_knows_nothing_newer()
+    public void A_home_stays_unless_the_cluster_records_a_newer_one_elsewhere()
     {
-        Folders.Make(Order);
+        Folders.Ensure(InitialAssignment);
 
-        Assert.Empty(Tidy(State(Order, JobState.Failed), Now));
-        Assert.Empty(Tidy(State(MovedOrder, JobState.Running), Now));
-        Assert.Empty(Tidy(State(Order with { Node = Other }, JobState.Running), Now));
-        Assert.Empty(Tidy(ClusterState.Empty, Now));
+        Assert.Empty(CleanUp(State(InitialAssignment, JobState.Failed), Now));
+        Assert.Empty(CleanUp(State(MovedAssignment, JobState.Running), Now));
+        Assert.Empty(CleanUp(State(InitialAssignment with { Node = Other }, JobState.Running), Now));
+        Assert.Empty(CleanUp(ClusterState.Empty, Now));
         Assert.True(Directory.Exists(Home));
     }
 
@@ -135,24 +135,24 @@ public sealed class FormerHomesTests : IDisposable
     {
         var copied = Directory.CreateDirectory(Copied).FullName;
 
-        Assert.Empty(Tidy(State(Order with { Node = Other }, JobState.Running), Now));
-        Assert.Empty(Tidy(State(MovedOrder, JobState.Done), Now));
-        Assert.Single(Tidy(State(Order with { Node = Other }, JobState.Failed), Now));
+        Assert.Empty(CleanUp(State(InitialAssignment with { Node = Other }, JobState.Running), Now));
+        Assert.Empty(CleanUp(State(MovedAssignment, JobState.Done), Now));
+        Assert.Single(CleanUp(State(InitialAssignment with { Node = Other }, JobState.Failed), Now));
         Assert.False(Directory.Exists(Path.GetDirectoryName(copied)));
     }
 
     [Fact]
     public void A_copy_becomes_the_home_when_it_was_given_to_this_node_and_an_older_one_never_does()
     {
-        Folders.Make(Order);
+        Folders.Ensure(InitialAssignment);
         File.WriteAllText($"{Home}/data", "old");
-        Assert.Contains("older copy", Assert.Throws<DataLostException>(() => Folders.Make(MovedOrder)).Message, StringComparison.Ordinal);
+        Assert.Contains("older copy", Assert.Throws<DataLostException>(() => Folders.Ensure(MovedAssignment)).Message, StringComparison.Ordinal);
 
         Directory.CreateDirectory(Copied);
         File.WriteAllText($"{Copied}/data", "new");
-        Assert.Contains("former-1", Folders.Make(MovedOrder), StringComparison.Ordinal);
+        Assert.Contains("former-1", Folders.Ensure(MovedAssignment), StringComparison.Ordinal);
         Assert.Equal("new", File.ReadAllText($"{Home}/data"));
-        Assert.Null(Folders.Make(MovedOrder));
+        Assert.Null(Folders.Ensure(MovedAssignment));
         Assert.Empty(Directory.GetFileSystemEntries(Path.GetDirectoryName(Home)!, "*copy*"));
     }
 
@@ -160,8 +160,8 @@ public sealed class FormerHomesTests : IDisposable
     [Fact]
     public void Only_the_daemon_can_enter_the_folder_of_a_copy_also_of_one_that_an_earlier_version_began()
     {
-        Directory.CreateDirectory(Paths.Arriving(Make.Core0, Number));
-        File.WriteAllText($"{Paths.Arriving(Make.Core0, Number)}/data", "begun");
+        Directory.CreateDirectory(Paths.Staging(Make.Core0, JobId));
+        File.WriteAllText($"{Paths.Staging(Make.Core0, JobId)}/data", "begun");
 
         Assert.Equal("begun", File.ReadAllText($"{Copied}/data"));
         Assert.Equal("begun", File.ReadAllText($"{Home}.copy-17/data"));
@@ -171,13 +171,13 @@ public sealed class FormerHomesTests : IDisposable
     [Fact]
     public void A_retired_home_with_a_damaged_marker_is_kept_like_one_that_was_left_behind()
     {
-        var folder = Directory.CreateDirectory(Paths.Departed(Make.Core0, 3)).FullName;
+        var folder = Directory.CreateDirectory(Paths.MovedAway(Make.Core0, 3)).FullName;
         File.WriteAllText($"{folder}/{HomeMarker.FileName}", "{ nonsense");
-        var state = State(MovedOrder with { Node = Other }, JobState.Done);
+        var state = State(MovedAssignment with { Node = Other }, JobState.Done);
 
-        Tidy(state, Now);
+        CleanUp(state, Now);
         Assert.Equal(["core/0.moved-3 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
-        Tidy(state, Now.AddDays(31));
+        CleanUp(state, Now.AddDays(31));
         Assert.Empty(Directory.GetFileSystemEntries(Path.GetDirectoryName(Home)!));
     }
 
@@ -187,61 +187,61 @@ public sealed class FormerHomesTests : IDisposable
     [InlineData(JobState.Done, InstanceState.Stopped)]
     public void The_source_of_a_move_stays_until_the_instance_has_been_healthy_on_the_target(JobState job, InstanceState status)
     {
-        Folders.Make(Order);
-        var state = Unreported(MovedOrder with { Node = Other }, job);
-        state = state with { Jobs = state.Jobs.SetItem(Number, state.Jobs[Number].With(MoveJob.Keep, "0")) };
+        Folders.Ensure(InitialAssignment);
+        var state = Unreported(MovedAssignment with { Node = Other }, job);
+        state = state with { Jobs = state.Jobs.SetItem(JobId, state.Jobs[JobId].With(MoveJob.Keep, "0")) };
 
         foreach (var days in new[] { 0, 1, 2, 90 })
         {
-            Tidy(With(state, status), Now.AddDays(days));
+            CleanUp(With(state, status), Now.AddDays(days));
             Assert.True(Assert.Single(Catalog.Scan()).AwaitsHealth);
         }
 
-        Tidy(With(state, InstanceState.Healthy), Now.AddDays(90));
-        Tidy(With(state, InstanceState.Stopped), Now.AddDays(92));
+        CleanUp(With(state, InstanceState.Healthy), Now.AddDays(90));
+        CleanUp(With(state, InstanceState.Stopped), Now.AddDays(92));
         Assert.Empty(Catalog.Scan());
     }
 
     [Fact]
     public void A_successful_move_with_no_retention_deletes_its_source_at_once()
     {
-        Folders.Make(Order);
-        var state = State(MovedOrder with { Node = Other }, JobState.Done);
-        state = state with { Jobs = state.Jobs.SetItem(Number, state.Jobs[Number].With(MoveJob.Keep, "0")) };
+        Folders.Ensure(InitialAssignment);
+        var state = State(MovedAssignment with { Node = Other }, JobState.Done);
+        state = state with { Jobs = state.Jobs.SetItem(JobId, state.Jobs[JobId].With(MoveJob.Keep, "0")) };
 
-        Tidy(state, Now);
-        Tidy(state, Now.AddSeconds(2));
+        CleanUp(state, Now);
+        CleanUp(state, Now.AddSeconds(2));
         Assert.Empty(Catalog.Scan());
     }
 
     [Fact]
     public void A_retired_home_stays_when_its_instance_was_scaled_away_and_the_node_with_the_newer_home_is_dead()
     {
-        Folders.Make(Order);
+        Folders.Ensure(InitialAssignment);
         var holder = Nodes.Find(new NodeId("id2"))!;
-        var state = State(MovedOrder with { Node = holder.Id }, JobState.Done);
-        Tidy(state, Now);
-        var left = state.Running.LeftHomes.Add(Make.Core0, new LeftHome(Make.Core0, holder.Id, new(40), Number));
-        state = state with { Running = state.Running with { Assignments = AssignmentTable.Empty, LeftHomes = left } };
+        var state = State(MovedAssignment with { Node = holder.Id }, JobState.Done);
+        CleanUp(state, Now);
+        var left = state.Running.OrphanedHomes.Add(Make.Core0, new OrphanedHome(Make.Core0, holder.Id, new(40), JobId));
+        state = state with { Running = state.Running with { Assignments = AssignmentTable.Empty, OrphanedHomes = left } };
 
-        Tidy(state with { Nodes = Nodes.Put(holder with { State = NodeState.Dead }) }, Now.AddDays(2));
+        CleanUp(state with { Nodes = Nodes.Put(holder with { State = NodeState.Dead }) }, Now.AddDays(2));
         Assert.Single(Catalog.Scan());
     }
 
     [Fact]
     public void A_standby_outlives_an_empty_home_on_its_own_node_by_a_day()
     {
-        Folders.Make(Order);
+        Folders.Ensure(InitialAssignment);
         var standby = new StandbyFolder(Paths.Standby(Make.Core0));
-        standby.Make();
-        HomeMarker.Write(Directory.CreateDirectory(standby.TreeOf("a")).FullName, "cluster-1", Order, Now.AddDays(-9));
-        standby.Note(new WholeTree("a", 1, 0));
-        var state = State(Order with { HomeMade = true }, JobState.Done);
+        standby.Create();
+        HomeMarker.Write(Directory.CreateDirectory(standby.TreeOf("a")).FullName, "cluster-1", InitialAssignment, Now.AddDays(-9));
+        standby.MarkComplete(new CompleteCopy("a", 1, 0));
+        var state = State(InitialAssignment with { HomeMade = true }, JobState.Done);
 
-        Tidy(state, Now);
-        Tidy(state, Now.AddHours(23));
+        CleanUp(state, Now);
+        CleanUp(state, Now.AddHours(23));
         Assert.True(Directory.Exists(standby.Path));
-        Tidy(state, Now.AddHours(25));
+        CleanUp(state, Now.AddHours(25));
         Assert.False(Directory.Exists(standby.Path));
     }
 
@@ -249,33 +249,33 @@ public sealed class FormerHomesTests : IDisposable
     public void A_home_without_a_marker_that_a_restore_replaced_expires_after_a_day()
     {
         Directory.CreateDirectory(Home);
-        Directory.CreateDirectory(Paths.Arriving(Make.Core0, Number));
-        new RestoredHomes(Paths, "cluster-1").Put(Order, Number, Now);
+        Directory.CreateDirectory(Paths.Staging(Make.Core0, JobId));
+        new HomeSwapper(Paths, "cluster-1").Put(InitialAssignment, JobId, Now);
 
-        Tidy(State(Order, JobState.Done), Now.AddHours(23));
-        Assert.True(Directory.Exists(Paths.Departed(Make.Core0, Number)));
-        Tidy(State(Order, JobState.Done), Now.AddHours(25));
+        CleanUp(State(InitialAssignment, JobState.Done), Now.AddHours(23));
+        Assert.True(Directory.Exists(Paths.MovedAway(Make.Core0, JobId)));
+        CleanUp(State(InitialAssignment, JobState.Done), Now.AddHours(25));
         Assert.Equal([Home], Directory.GetFileSystemEntries(Path.GetDirectoryName(Home)!));
     }
 
     [Fact]
-    public void A_standby_that_another_node_keeps_now_is_deleted_later_unless_the_home_is_away()
+    public void A_replaced_standby_is_deleted_later_unless_the_home_is_down()
     {
         var home = Nodes.Find(new NodeId("id2"))!;
-        var held = Order with { Node = home.Id, Standby = Order.Node };
-        new StandbyFolder(Paths.Standby(Make.Core0)).Make();
+        var assignment = InitialAssignment with { Node = home.Id, Standby = InitialAssignment.Node };
+        new StandbyFolder(Paths.Standby(Make.Core0)).Create();
 
-        Assert.Empty(Tidy(State(held, JobState.Done), Now));
-        var state = State(held with { Standby = Other }, JobState.Done);
-        Assert.Contains("until 2026-01-02 12:00", Assert.Single(Tidy(state, Now)), StringComparison.Ordinal);
+        Assert.Empty(CleanUp(State(assignment, JobState.Done), Now));
+        var state = State(assignment with { Standby = Other }, JobState.Done);
+        Assert.Contains("until 2026-01-02 12:00", Assert.Single(CleanUp(state, Now)), StringComparison.Ordinal);
 
         // This node becomes the standby again, so a new retention period starts when it is replaced later.
-        Assert.Empty(Tidy(State(held, JobState.Done), Now.AddHours(25)));
-        Assert.Contains("until 2026-01-03 14:00", Assert.Single(Tidy(state, Now.AddHours(26))), StringComparison.Ordinal);
-        Assert.Empty(Tidy(state with { Nodes = Nodes.Put(home with { State = NodeState.Dead }) }, Now.AddHours(51)));
-        Assert.Empty(Tidy(state, Now.AddHours(74)));
+        Assert.Empty(CleanUp(State(assignment, JobState.Done), Now.AddHours(25)));
+        Assert.Contains("until 2026-01-03 14:00", Assert.Single(CleanUp(state, Now.AddHours(26))), StringComparison.Ordinal);
+        Assert.Empty(CleanUp(state with { Nodes = Nodes.Put(home with { State = NodeState.Dead }) }, Now.AddHours(51)));
+        Assert.Empty(CleanUp(state, Now.AddHours(74)));
         Assert.True(Directory.Exists(Paths.Standby(Make.Core0)));
-        Assert.Single(Tidy(state, Now.AddHours(76)));
+        Assert.Single(CleanUp(state, Now.AddHours(76)));
         Assert.False(Directory.Exists(Paths.Standby(Make.Core0)));
     }
 
@@ -286,21 +286,21 @@ public sealed class FormerHomesTests : IDisposable
     [Fact]
     public void The_standby_of_an_instance_that_came_here_stays_while_its_update_may_need_the_copy_in_it()
     {
-        Folders.Make(Order);
+        Folders.Ensure(InitialAssignment);
         var standby = new StandbyFolder(Paths.Standby(Make.Core0));
-        standby.Make();
+        standby.Create();
         Directory.CreateDirectory(standby.TreeOf("a"));
-        standby.Note(new WholeTree("a", 1, 0));
-        standby.Keep(2, hasRun: true);
-        var records = Commands.MakeRunning.Cluster();
-        records.Apply(Commands.MakeRunning.Put(Commands.MakeRunning.Spec("core")));
-        var (component, held) = (records.State.Running.Components["core"], Order with { HomeMade = true });
-        var state = State(held, JobState.Done);
-        state = state with { Running = state.Running with { Statuses = state.Running.Statuses.SetItem(held.Instance, new InstanceStatus(held.Instance, held.Node, held.Generation, held.RunVersion, held.Restart, InstanceState.Healthy, "", 0, held.Changed)) } };
+        standby.MarkComplete(new CompleteCopy("a", 1, 0));
+        standby.KeepPreUpdateCopy(2, hasRun: true);
+        var records = Commands.ComponentCommandBuilder.Cluster();
+        records.Apply(Commands.ComponentCommandBuilder.Put(Commands.ComponentCommandBuilder.Spec("core")));
+        var (component, assignment) = (records.State.Running.Components["core"], InitialAssignment with { HomeMade = true });
+        var state = State(assignment, JobState.Done);
+        state = state with { Running = state.Running with { Statuses = state.Running.Statuses.SetItem(assignment.Instance, new InstanceStatus(assignment.Instance, assignment.Node, assignment.Generation, assignment.RunVersion, assignment.Restart, InstanceState.Healthy, "", 0, assignment.Changed)) } };
         ClusterState During(UpdateStage stage) => state with { Running = state.Running with { Components = state.Running.Components.SetItem("core", component with { Update = component.Update with { Stage = stage } }) } };
 
-        Assert.Empty(Tidy(During(UpdateStage.Rolling), Now));
-        Assert.Single(Tidy(During(UpdateStage.None), Now));
+        Assert.Empty(CleanUp(During(UpdateStage.Rolling), Now));
+        Assert.Single(CleanUp(During(UpdateStage.None), Now));
         Assert.False(Directory.Exists(standby.Path));
     }
 
@@ -309,58 +309,58 @@ public sealed class FormerHomesTests : IDisposable
     /// well.
     /// </summary>
     [Fact]
-    public void What_ended_while_the_node_was_off_or_by_a_leap_of_time_stays_for_another_day()
+    public void Data_that_expired_while_the_node_was_off_or_by_a_clock_jump_stays_another_day()
     {
-        Folders.Make(Order);
-        var state = State(MovedOrder with { Node = Other }, JobState.Done);
-        Assert.Single(Tidy(state, Now));
-        var former = new CopyRetention(Catalog) { RunningSince = Now.AddDays(14) };
+        Folders.Ensure(InitialAssignment);
+        var state = State(MovedAssignment with { Node = Other }, JobState.Done);
+        Assert.Single(CleanUp(state, Now));
+        var retired = new CopyRetention(Catalog) { RunningSince = Now.AddDays(14) };
 
-        Assert.Empty(former.Run(state, Now.AddDays(14)));
-        Assert.Empty(former.Run(state, Now.AddDays(15).AddHours(-1)));
-        Assert.Single(former.Run(state, Now.AddDays(15).AddHours(1)));
+        Assert.Empty(retired.Run(state, Now.AddDays(14)));
+        Assert.Empty(retired.Run(state, Now.AddDays(15).AddHours(-1)));
+        Assert.Single(retired.Run(state, Now.AddDays(15).AddHours(1)));
     }
 
     [Fact]
-    public void Data_that_was_given_up_for_other_data_is_deleted_when_its_time_is_over()
+    public void Replaced_data_is_deleted_when_it_expires()
     {
-        Folders.Make(Order);
+        Folders.Ensure(InitialAssignment);
         var marker = HomeMarker.Read(Home)!;
         foreach (var (name, until) in new[] { ("former-1", Now.AddDays(1)), ("former-2", (DateTimeOffset?)null) })
         {
             (marker with { KeptUntil = until }).Write(Directory.CreateDirectory($"{Home}.{name}").FullName);
         }
 
-        Assert.Contains("0.former-2 until 2026-02-01", Assert.Single(Tidy(State(Order, JobState.Done), Now.AddHours(23))), StringComparison.Ordinal);
-        Assert.Contains("0.former-1,", Assert.Single(Tidy(State(Order, JobState.Done), Now.AddHours(25))), StringComparison.Ordinal);
+        Assert.Contains("0.former-2 until 2026-02-01", Assert.Single(CleanUp(State(InitialAssignment, JobState.Done), Now.AddHours(23))), StringComparison.Ordinal);
+        Assert.Contains("0.former-1,", Assert.Single(CleanUp(State(InitialAssignment, JobState.Done), Now.AddHours(25))), StringComparison.Ordinal);
         Assert.Equal((false, true), (Directory.Exists($"{Home}.former-1"), Directory.Exists($"{Home}.former-2")));
     }
 
     public void Dispose() => _folder.Dispose();
 
-    private CopyCatalog Catalog => new(Paths, "cluster-1", Order.Node);
+    private CopyCatalog Catalog => new(Paths, "cluster-1", InitialAssignment.Node);
 
     /// <summary>Runs twice, as a node does within seconds: one pass makes one change to each copy.</summary>
-    private List<string> Tidy(ClusterState state, DateTimeOffset now) =>
+    private List<string> CleanUp(ClusterState state, DateTimeOffset now) =>
         [.. new CopyRetention(Catalog).Run(state, now), .. new CopyRetention(Catalog).Run(state, now)];
 
     private static ClusterState With(ClusterState state, InstanceState status)
     {
-        var held = state.Running.Assignments.All.Single();
-        var reported = new InstanceStatus(held.Instance, held.Node, held.Generation, held.RunVersion, held.Restart, status, "", 0, held.Changed);
-        return state with { Running = state.Running with { Statuses = state.Running.Statuses.SetItem(held.Instance, reported) } };
+        var assignment = state.Running.Assignments.All.Single();
+        var reported = new InstanceStatus(assignment.Instance, assignment.Node, assignment.Generation, assignment.RunVersion, assignment.Restart, status, "", 0, assignment.Changed);
+        return state with { Running = state.Running with { Statuses = state.Running.Statuses.SetItem(assignment.Instance, reported) } };
     }
 
-    private static NodeTable Nodes { get; } = Commands.MakeRunning.Cluster().State.Nodes is var nodes
-        ? nodes.Put(nodes.Find(new NodeId("id2"))! with { Id = Order.Node, Name = "here" })
+    private static NodeTable Nodes { get; } = Commands.ComponentCommandBuilder.Cluster().State.Nodes is var nodes
+        ? nodes.Put(nodes.Find(new NodeId("id2"))! with { Id = InitialAssignment.Node, Name = "here" })
         : NodeTable.Empty;
 
-    private static ClusterState State(Assignment held, JobState job) => With(Unreported(held, job), InstanceState.Healthy);
+    private static ClusterState State(Assignment assignment, JobState job) => With(Unreported(assignment, job), InstanceState.Healthy);
 
-    private static ClusterState Unreported(Assignment held, JobState job) => ClusterState.Empty with
+    private static ClusterState Unreported(Assignment assignment, JobState job) => ClusterState.Empty with
     {
         Nodes = Nodes,
-        Jobs = ClusterState.Empty.Jobs.Add(Number, MoveJob.Of(Make.Core0, null, ("from", "here")) with { Id = Number, State = job }),
-        Running = ClusterState.Empty.Running with { Assignments = AssignmentTable.Empty.Put(held) },
+        Jobs = ClusterState.Empty.Jobs.Add(JobId, MoveJob.Create(Make.Core0, null, ("from", "here")) with { Id = JobId, State = job }),
+        Running = ClusterState.Empty.Running with { Assignments = AssignmentTable.Empty.Put(assignment) },
     };
 }

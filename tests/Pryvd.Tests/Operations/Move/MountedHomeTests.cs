@@ -7,11 +7,11 @@ namespace Pryvd.Tests.Operations;
 public sealed class MountedHomeTests
 {
     [Fact]
-    public void A_mounted_disk_is_no_home_that_can_be_put_aside_and_a_folder_is()
+    public void A_plain_folder_can_be_set_aside_but_a_mount_point_cannot()
     {
         using var folder = new TemporaryFolder();
-        Assert.Contains("unmount the disk", MountedHome.Problem("/proc"), StringComparison.Ordinal);
-        Assert.Null(MountedHome.Problem(folder.Path));
-        Assert.Null(MountedHome.Problem(folder.In("missing")));
+        Assert.Contains("unmount the disk", MountedHome.FindError("/proc"), StringComparison.Ordinal);
+        Assert.Null(MountedHome.FindError(folder.Path));
+        Assert.Null(MountedHome.FindError(folder.In("missing")));
     }
 }

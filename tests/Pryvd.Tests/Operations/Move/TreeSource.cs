@@ -9,37 +9,37 @@ namespace Pryvd.Tests.Operations;
 /// <summary>
 /// Simulates the source node of a move without a network. It runs the real programs and breaks connections at random.
 /// </summary>
-internal sealed class TreeSource(IDriver driver, OfferedHome home, Random? random) : IHomeSource
+internal sealed class TreeSource(IDriver driver, HomeSourceCommands home, Random? random) : IHomeSource
 {
-    private const int OneBreaksOf = 6;
-    private const int LongestMs = 400;
+    private const int BreakOneIn = 6;
+    private const int MaxBreakDelayMs = 400;
 
     public string Name => "there";
 
     public bool IsLive { get; set; } = true;
 
-    public async Task<SourceEnd> JoinAsync(string what, Stream up, Stream down, CancellationToken cancel)
+    public async Task<SourceResult> ConnectAsync(string what, Stream up, Stream down, CancellationToken cancel)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        if (random?.Next(OneBreaksOf) == 0)
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        if (random?.Next(BreakOneIn) == 0)
         {
-            life.CancelAfter(random.Next(LongestMs));
+            lifetime.CancelAfter(random.Next(MaxBreakDelayMs));
         }
 
         try
         {
-            var program = what switch
+            var command = what switch
             {
                 HomeCopy.Files => home.Files(),
-                ContentCheck.Stream => home.Digests([GuardLab.Program]),
+                ContentCheck.Stream => home.Digests([GuardLab.Executable]),
                 _ => home.Data(Rsync.Find(Name), IsLive),
             };
-            var end = await new JoinedProgram(program, driver).RunAsync(up.CopyToAsync, (output, stop) => DrainAsync(output, down, stop), life.Token);
-            return new SourceEnd(null, new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.LastWords });
+            var end = await new PipedProcess(command, driver).RunAsync(up.CopyToAsync, (output, stop) => DrainAsync(output, down, stop), lifetime.Token);
+            return new SourceResult(null, new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.StderrTail });
         }
-        catch (Exception broken) when (broken is OperationCanceledException or IOException)
+        catch (Exception failure) when (failure is OperationCanceledException or IOException)
         {
-            return new SourceEnd(cancel.IsCancellationRequested ? null : new RpcException(new Status(StatusCode.Unavailable, "the connection was lost")), null);
+            return new SourceResult(cancel.IsCancellationRequested ? null : new RpcException(new Status(StatusCode.Unavailable, "the connection was lost")), null);
         }
     }
 

@@ -27,7 +27,7 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
             """);
         await File.WriteAllBytesAsync($"{Home}/live", [1, 2, 3, 4]);
         await File.WriteAllBytesAsync($"{Home}/last", [1, 2, 3, 4]);
-        await rounds.FirstAsync(verify: false, default);
+        await rounds.CopyLiveAsync(verify: false, default);
 
         await File.WriteAllBytesAsync($"{Home}/live", [1, 2, 0, 0]);
         await using (var sparse = File.Create($"{Home}/sparse"))
@@ -36,15 +36,15 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
             sparse.WriteByte(1);
         }
 
-        await rounds.FirstAsync(verify: false, default);
+        await rounds.CopyLiveAsync(verify: false, default);
         Assert.Equal([1, 2, 0, 0], await File.ReadAllBytesAsync($"{Copy}/live"));
 
         await File.WriteAllBytesAsync($"{Home}/last", [1, 2, 3, 0]);
         _source.IsLive = false;
-        await rounds.LastAsync(default);
+        await rounds.CopyFinalAsync(default);
 
         Assert.Equal([1, 2, 3, 0], await File.ReadAllBytesAsync($"{Copy}/last"));
-        Assert.InRange(WholeFolder.Size(Copy), 0, 1 << 20);
+        Assert.InRange(DirectoryTree.Size(Copy), 0, 1 << 20);
     }
 
     [ProgramFact("rsync", asRoot: true)]
@@ -52,20 +52,20 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
     {
         await File.WriteAllTextAsync($"{Home}/data", "right");
 
-        await Assert.ThrowsAsync<WorkException>(() => Damaging($"printf wrong >{Copy}/data").FirstAsync(verify: false, default));
+        await Assert.ThrowsAsync<WorkException>(() => Damaging($"printf wrong >{Copy}/data").CopyLiveAsync(verify: false, default));
     }
 
     [ProgramFact("rsync", asRoot: true)]
     public async Task A_last_copy_fails_if_a_file_is_wrong_or_missing()
     {
         await File.WriteAllTextAsync($"{Home}/data", "older");
-        await Damaging(":").FirstAsync(verify: false, default);
+        await Damaging(":").CopyLiveAsync(verify: false, default);
         await File.WriteAllTextAsync($"{Home}/data", "right");
         _source.IsLive = false;
 
-        await Assert.ThrowsAsync<WorkException>(() => Damaging($"printf wrong >{Copy}/data").LastAsync(default));
-        await Assert.ThrowsAsync<WorkException>(() => Damaging($"rm {Copy}/data").LastAsync(default));
-        await Damaging(":").LastAsync(default);
+        await Assert.ThrowsAsync<WorkException>(() => Damaging($"printf wrong >{Copy}/data").CopyFinalAsync(default));
+        await Assert.ThrowsAsync<WorkException>(() => Damaging($"rm {Copy}/data").CopyFinalAsync(default));
+        await Damaging(":").CopyFinalAsync(default);
 
         Assert.Equal("right", await File.ReadAllTextAsync($"{Copy}/data"));
     }
@@ -76,11 +76,11 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
         await File.WriteAllTextAsync($"{Home}/data", "right");
         File.SetLastWriteTimeUtc($"{Home}/data", DateTime.UnixEpoch);
         var rounds = Damaging(":");
-        await rounds.FirstAsync(verify: false, default);
+        await rounds.CopyLiveAsync(verify: false, default);
         await File.WriteAllTextAsync($"{Copy}/data", "wrong");
         File.SetLastWriteTimeUtc($"{Copy}/data", DateTime.UnixEpoch);
 
-        await rounds.FirstAsync(verify: true, default);
+        await rounds.CopyLiveAsync(verify: true, default);
 
         Assert.Equal("right", await File.ReadAllTextAsync($"{Copy}/data"));
     }
@@ -89,8 +89,8 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
     public async Task A_local_copy_is_verified_too()
     {
         await File.WriteAllTextAsync($"{Home}/data", "right");
-        var source = new SourceWords(new FolderSource("here", new OfferedHome(Home, Settings: "")), progress: null);
-        var files = new CopiedFiles(_lab.Driver, Copy, $"{_lab.Folder}/lists", source);
+        var source = new SourceReader(new FolderSource("here", new HomeSourceCommands(Home, ConfigPath: "")), progress: null);
+        var files = new ChangedFileTracker(_lab.Driver, Copy, $"{_lab.Folder}/lists", source);
 
         await files.CopyOnceAsync(stop => File.WriteAllTextAsync($"{Copy}/data", "right", stop), TimeSpan.Zero, default);
         await Assert.ThrowsAsync<WorkException>(
@@ -103,7 +103,7 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
         Directory.CreateDirectory(Copy);
         await File.WriteAllTextAsync($"{Home}/{HomeMarker.FileName}", "{}");
         _progress = new CopyProgress($"{_lab.Folder}/progress", TimeProvider.System);
-        _source = new TreeSource(_lab.Driver, new OfferedHome(Home, $"{_lab.Folder}/rsync.conf"), random: null);
+        _source = new TreeSource(_lab.Driver, new HomeSourceCommands(Home, $"{_lab.Folder}/rsync.conf"), random: null);
     }
 
     public async Task DisposeAsync()
@@ -126,7 +126,7 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
         File.WriteAllText($"{program}.text", $"#!/bin/sh\n{script}\n");
         using var install = System.Diagnostics.Process.Start("install", [$"{program}.text", program]);
         install.WaitForExit();
-        var files = new CopiedFiles(_lab.Driver, Copy, $"{_lab.Folder}/lists", new SourceWords(_source, _progress));
+        var files = new ChangedFileTracker(_lab.Driver, Copy, $"{_lab.Folder}/lists", new SourceReader(_source, _progress));
         return new CopyRounds(new CopyPass(_lab.Driver, new HomeCopy(program, Copy), _progress, _source), files);
     }
 }

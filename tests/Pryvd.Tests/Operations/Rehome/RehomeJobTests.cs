@@ -13,13 +13,13 @@ namespace Pryvd.Tests.Operations;
 /// </summary>
 public sealed class RehomeJobTests
 {
-    private readonly MemoryRecords _records = MakeRunning.Cluster(3).Raised();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster(3).WithLatestVersion();
 
     public RehomeJobTests()
     {
-        _records.Apply(MakeRunning.Put(MakeRunning.Spec("core")));
-        _records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "core", 0, "n2")));
-        _records.Apply(MakeRunning.Status("id2", Core, "healthy", homeMade: true));
+        _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
+        _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n2")));
+        _records.Apply(ComponentCommandBuilder.Status("id2", Core, "healthy", homeMade: true));
     }
 
     private Assignment Core => _records.Assigned("core", 0);
@@ -29,22 +29,22 @@ public sealed class RehomeJobTests
     [Theory]
     [InlineData("", "id1")]
     [InlineData("n3", "id3")]
-    public void What_lost_its_node_counts_as_lost_and_gets_the_best_one_or_the_one_that_is_asked_for(string to, string node)
+    public void An_instance_whose_node_was_removed_is_lost_and_gets_the_best_or_the_requested_node(string to, string node)
     {
-        Assert.False(LostHome.Is(_records.State, Core));
+        Assert.False(LostHome.IsLost(_records.State, Core));
         _records.Apply(Make.Dismiss("n2"));
-        Assert.True(LostHome.Is(_records.State, Core));
+        Assert.True(LostHome.IsLost(_records.State, Core));
 
         Run(to);
         Assert.Equal((JobState.Done, new NodeId(node)), (Job.State, Core.Node));
 
         // The home is recorded as created by this job, so the node neither adopts an existing folder nor creates an empty one.
         Assert.Equal((true, true, Job.Id), (Core.Wanted, Core.HomeMade, Core.HomeJob));
-        Assert.False(LostHome.Is(_records.State, Core));
+        Assert.False(LostHome.IsLost(_records.State, Core));
     }
 
     [Fact]
-    public void What_has_its_data_stays_where_it_is()
+    public void An_instance_that_still_has_its_data_stays_on_its_node()
     {
         Run("n3");
         Assert.Equal((JobState.Failed, "core/0 has its data on n2, and stays there"), (Job.State, Job.Message));
@@ -57,19 +57,19 @@ public sealed class RehomeJobTests
         _records.Apply(Make.Dismiss("n2"));
         Run("", isFull: true);
         Assert.Equal((JobState.Failed, "core/0 cannot be assigned to another node: all are full"), (Job.State, Job.Message));
-        Assert.True(LostHome.Is(_records.State, Core));
+        Assert.True(LostHome.IsLost(_records.State, Core));
     }
 
     private void Run(string to, bool isFull = false)
     {
-        Put(new JobChange(RehomeJob.Of(Core.Instance, to), []));
+        Put(new JobChange(RehomeJob.Create(Core.Instance, to), []));
         for (var steps = 0; Job.IsOpen; steps++)
         {
             Assert.True(steps < 10, $"{Job}");
             var input = new StepInput
             {
                 State = _records.State,
-                HasStopped = held => !held.Wanted,
+                HasStopped = assignment => !assignment.Wanted,
                 DestinationOf = (_, node) => isFull ? Destination.None("all are full") : new Destination(_records.State.Nodes.Find(node ?? new NodeId("id1")), new SortedDictionary<string, int>(), ""),
             };
             if (JobRules.Next(Job, input) is { } change)
@@ -81,7 +81,7 @@ public sealed class RehomeJobTests
 
     private void Put(JobChange change)
     {
-        var envelope = Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(change));
+        var envelope = Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(change));
         envelope.Version = 2;
         var reply = _records.Apply(envelope);
         Assert.True(reply.Code == ReplyCodes.Ok && reply.Refused.Count == 0, $"{reply}");

@@ -9,11 +9,11 @@ namespace Pryvd.Tests.Operations;
 /// <summary>S5: an instance keeps restored data only if its checks pass with that data.</summary>
 public sealed class RestoreJobTests
 {
-    private readonly MemoryRecords _records = MakeRunning.Cluster(1).Raised();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster(1).WithLatestVersion();
     private readonly List<string> _done = [];
 
     /// <summary>Whether the node becomes unreachable when the instance starts.</summary>
-    private bool _isAway;
+    private bool _isUnreachable;
 
     /// <summary>A container's hook can see the data only while the container runs.</summary>
     [Theory]
@@ -22,7 +22,7 @@ public sealed class RestoreJobTests
     public void A_container_checks_the_data_when_it_has_started_with_it(bool isGood)
     {
         var hooks = new Dictionary<string, HookSpec> { [HookNames.CheckRestore] = new(["check"], 1_000) };
-        var spec = MakeRunning.Spec("db") with { Driver = Driver.Container, Image = new ImageSpec("db:1", $"sha256:{new string('a', 64)}", ["/data"]), Artifact = new ArtifactRef(new string('b', 64), 1, ArtifactFormat.Image, "db.tar"), Hooks = hooks };
+        var spec = ComponentCommandBuilder.Spec("db") with { Driver = Driver.Container, Image = new ImageSpec("db:1", $"sha256:{new string('a', 64)}", ["/data"]), Artifact = new ArtifactRef(new string('b', 64), 1, ArtifactFormat.Image, "db.tar"), Hooks = hooks };
         Restore(spec, isGood);
 
         Assert.Equal(isGood ? JobState.Done : JobState.Failed, Job.State);
@@ -34,20 +34,20 @@ public sealed class RestoreJobTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Writes_that_were_held_when_it_was_saved_go_on_at_the_end(bool isGood)
+    public void Writes_that_were_frozen_in_the_backup_are_thawed_at_the_end(bool isGood)
     {
         var hooks = new Dictionary<string, HookSpec> { [HookNames.Freeze] = new(["freeze"], 1_000), [HookNames.Thaw] = new(["thaw"], 1_000) };
-        Restore(MakeRunning.Spec("db") with { Hooks = hooks }, isGood);
+        Restore(ComponentCommandBuilder.Spec("db") with { Hooks = hooks }, isGood);
         Assert.Equal(isGood ? ["fetch", "put", "hook thaw"] : ["fetch", "put", "hook thaw", "put back"], _done);
         Assert.Equal(isGood ? JobState.Done : JobState.Failed, Job.State);
     }
 
     /// <summary>The instance may be serving on the unreachable node, and a rollback would lose those writes.</summary>
     [Fact]
-    public void Nothing_is_taken_back_while_the_node_is_cut_off_and_the_instance_has_its_time_anew_after_that()
+    public void Nothing_is_rolled_back_while_the_node_is_unreachable_and_the_timeout_restarts_afterwards()
     {
-        Begin(MakeRunning.Spec("db"));
-        _isAway = true;
+        StartRestore(ComponentCommandBuilder.Spec("db"));
+        _isUnreachable = true;
         for (var steps = 0; steps < 20; steps++)
         {
             Step(isGood: true);
@@ -55,10 +55,10 @@ public sealed class RestoreJobTests
 
         Assert.True(Job.IsOpen && Job.Message.Contains("n1, where db/0 is starting with the restored data, does not answer", StringComparison.Ordinal), Job.Message);
         var cutOff = Job.Changed;
-        _isAway = false;
+        _isUnreachable = false;
         Step(isGood: true);
         Assert.NotEqual(cutOff, Job.Changed);
-        Apply(MakeRunning.Status("id1", _records.Assigned("db", 0), "healthy"));
+        Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("db", 0), "healthy"));
         Finish(isGood: true);
         Assert.Equal(JobState.Done, Job.State);
         Assert.Equal(["fetch", "put"], _done);
@@ -70,26 +70,26 @@ public sealed class RestoreJobTests
     [Fact]
     public void S8_the_copy_from_before_an_update_is_the_newest_one_that_its_nodes_have()
     {
-        Begin(MakeRunning.Spec("db"));
-        var job = RestoreJob.Of([new("db", 0)], RestoreJob.Kept, isTest: false) with { Id = 9, State = JobState.Running };
+        StartRestore(ComponentCommandBuilder.Spec("db"));
+        var job = RestoreJob.Create([new("db", 0)], RestoreJob.PreUpdate, isTest: false) with { Id = 9, State = JobState.Running };
         var state = _records.State with { Running = _records.State.Running with { Assignments = _records.State.Running.Assignments.Put(_records.Assigned("db", 0) with { Standby = new("id2") }) } };
-        Assert.Null(Next(isHeard: false)!.Job.Work);
-        Assert.Equal(7, RestoreJob.MomentOf(Next(isHeard: true)!.Job));
+        Assert.Null(Next(isReachable: false)!.Job.Work);
+        Assert.Equal(7, RestoreJob.SnapshotTimeOf(Next(isReachable: true)!.Job));
 
-        JobChange? Next(bool isHeard) => JobRules.Next(job, new StepInput { State = state, Hears = node => isHeard || node.Value != "id2", StandbyOf = _ => new StandbyCopy(8, 0, "") { Kept = new KeptCopy(3, 7) } });
+        JobChange? Next(bool isReachable) => JobRules.Next(job, new StepInput { State = state, IsResponsive = node => isReachable || node.Value != "id2", StandbyOf = _ => new StandbyCopy(8, 0, "") { PreUpdate = new PreUpdateSnapshot(3, 7) } });
     }
 
     private void Restore(ComponentSpec spec, bool isGood)
     {
-        Begin(spec);
+        StartRestore(spec);
         Finish(isGood);
     }
 
-    private void Begin(ComponentSpec spec)
+    private void StartRestore(ComponentSpec spec)
     {
-        Apply(MakeRunning.Put(spec));
-        Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "db", 0, "n1")));
-        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(new JobChange(RestoreJob.Of([new("db", 0)], "0123456789abcdef", isTest: false), []))));
+        Apply(ComponentCommandBuilder.Put(spec));
+        Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "db", 0, "n1")));
+        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(RestoreJob.Create([new("db", 0)], "0123456789abcdef", isTest: false), []))));
     }
 
     private void Finish(bool isGood)
@@ -109,18 +109,18 @@ public sealed class RestoreJobTests
     /// </summary>
     private void Step(bool isGood)
     {
-        var held = _records.Assigned("db", 0);
-        if (!held.Wanted && JobRules.Held(_records.State).Count == 0)
+        var assignment = _records.Assigned("db", 0);
+        if (!assignment.Wanted && JobRules.LockedInstances(_records.State).Count == 0)
         {
-            Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "start", "db", 0)));
-            Apply(MakeRunning.Status("id1", _records.Assigned("db", 0), _isAway ? "starting" : "healthy"));
+            Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "start", "db", 0)));
+            Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("db", 0), _isUnreachable ? "starting" : "healthy"));
         }
 
-        var isCutOff = _isAway && Job.Step == "start";
-        var input = new StepInput { Waited = TimeSpan.FromSeconds(isCutOff ? 600 : 4), State = _records.State, Hears = _ => !isCutOff, HasTold = _ => true, HasStopped = copy => !copy.Wanted, ResultOf = work => Do(work, isGood) };
+        var isCutOff = _isUnreachable && Job.Step == "start";
+        var input = new StepInput { Waited = TimeSpan.FromSeconds(isCutOff ? 600 : 4), State = _records.State, IsResponsive = _ => !isCutOff, HasReported = _ => true, HasStopped = copy => !copy.Wanted, ResultOf = work => Do(work, isGood) };
         if (JobRules.Next(Job, input) is { } change)
         {
-            Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(change)));
+            Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(change)));
         }
     }
 

@@ -21,62 +21,62 @@ namespace Pryvd.Tests.Operations;
 public sealed class StandbyRoundTests : IAsyncLifetime
 {
     private const int SeedsInCi = 4;
-    private const int AtOnce = 6;
+    private const int Parallelism = 6;
     private const int Rounds = 5;
-    private const string Program = "tests/Pryvd.Tests/Operations/Move/changing_tree.py";
+    private const string Script = "tests/Pryvd.Tests/Operations/Move/changing_tree.py";
 
     private readonly GuardLab _lab = new();
 
     [ProgramFact("rsync", asRoot: true)]
     [Trait("requirement", "S8")]
-    public async Task S8_the_whole_copy_is_the_home_as_it_was_at_one_moment_also_when_rounds_break()
+    public async Task S8_the_complete_copy_is_a_consistent_snapshot_even_when_rounds_are_interrupted()
     {
-        var (first, count) = (Number("TREE_SEED", or: 1), Number("TREE_SEEDS", or: SeedsInCi));
-        var (failed, whole) = (new ConcurrentQueue<string>(), 0);
-        await Parallel.ForEachAsync(Enumerable.Range(first, count), new ParallelOptions { MaxDegreeOfParallelism = AtOnce }, async (seed, _) =>
+        var (first, count) = (Number("TREE_SEED", fallback: 1), Number("TREE_SEEDS", fallback: SeedsInCi));
+        var (failed, complete) = (new ConcurrentQueue<string>(), 0);
+        await Parallel.ForEachAsync(Enumerable.Range(first, count), new ParallelOptions { MaxDegreeOfParallelism = Parallelism }, async (seed, _) =>
         {
-            var (problem, rounds) = await ProblemAsync(seed);
-            Interlocked.Add(ref whole, rounds);
-            if (problem.Length > 0)
+            var (difference, rounds) = await FindDifferenceAsync(seed);
+            Interlocked.Add(ref complete, rounds);
+            if (difference.Length > 0)
             {
-                failed.Enqueue($"make e2e-trees SEED={seed}\n{problem}");
+                failed.Enqueue($"make e2e-trees SEED={seed}\n{difference}");
             }
         });
         Assert.True(failed.IsEmpty, $"{failed.Count} of {count} standbys differ from their home:\n{string.Join('\n', failed)}");
-        Assert.True(whole >= count, $"only {whole} rounds of {count * Rounds} were whole");
+        Assert.True(complete >= count, $"only {complete} rounds of {count * Rounds} were whole");
     }
 
     /// <summary>Scanning so many files would take longer than the instance may be paused.</summary>
     [ProgramFact("rsync", asRoot: true)]
     [Trait("requirement", "S8")]
-    public async Task S8_a_home_with_many_files_that_rests_is_copied_without_a_hold()
+    public async Task S8_an_idle_home_with_many_files_is_copied_without_a_pause()
     {
         var home = Directory.CreateDirectory($"{_lab.Folder}/resting").FullName;
         await File.WriteAllTextAsync($"{home}/{HomeMarker.FileName}", "{}");
         await RunAsync("make", "1", home);
         using var progress = new CopyProgress($"{_lab.Folder}/progress", TimeProvider.System);
-        using var resting = Process.Start("sleep", "60");
-        var (folder, source) = (new StandbyFolder($"{_lab.Folder}/homes/db/0.standby"), new HeldTree(_lab.Driver, new OfferedHome(home, $"{_lab.Folder}/rsync.conf"), resting.Id, $"{_lab.Folder}/moment", null));
+        using var idle = Process.Start("sleep", "60");
+        var (folder, source) = (new StandbyFolder($"{_lab.Folder}/homes/db/0.standby"), new PausableSource(_lab.Driver, new HomeSourceCommands(home, $"{_lab.Folder}/rsync.conf"), idle.Id, $"{_lab.Folder}/moment", null));
 
-        var copy = await new StandbyRound(_lab.Driver, folder, source, progress, () => 1, TimeSpan.FromSeconds(1)) { Many = 0 }.RunAsync(CancellationToken.None);
+        var copy = await new StandbyRound(_lab.Driver, folder, source, progress, () => 1, TimeSpan.FromSeconds(1)) { LargeListBytes = 0 }.RunAsync(CancellationToken.None);
 
-        resting.Kill();
-        var problem = await CompareAsync(home, folder.TreeOf(copy.Tree));
-        WholeFolder.Delete(home);
-        WholeFolder.Delete(folder.Path);
-        Assert.Equal("", problem);
-        Assert.False(source.WasHeld);
+        idle.Kill();
+        var difference = await CompareAsync(home, folder.TreeOf(copy.Tree));
+        DirectoryTree.Delete(home);
+        DirectoryTree.Delete(folder.Path);
+        Assert.Equal("", difference);
+        Assert.False(source.WasPaused);
     }
 
     /// <summary>After a mistaken restore or 'component forget-data', the standby has the last good copy.</summary>
     [ProgramFact("rsync", asRoot: true)]
     [Trait("requirement", "S8")]
-    public async Task S8_what_a_standby_had_is_put_aside_when_the_instance_got_other_data()
+    public async Task S8_the_old_standby_copy_is_set_aside_when_the_data_of_the_instance_is_replaced()
     {
         var (home, now) = (Directory.CreateDirectory($"{_lab.Folder}/replaced").FullName, 0L);
         using var progress = new CopyProgress($"{_lab.Folder}/progress", TimeProvider.System);
-        using var resting = Process.Start("sleep", "60");
-        var (folder, source) = (new StandbyFolder($"{_lab.Folder}/homes/db/0.standby"), new HeldTree(_lab.Driver, new OfferedHome(home, $"{_lab.Folder}/rsync.conf"), resting.Id, $"{_lab.Folder}/moment", null));
+        using var idle = Process.Start("sleep", "60");
+        var (folder, source) = (new StandbyFolder($"{_lab.Folder}/homes/db/0.standby"), new PausableSource(_lab.Driver, new HomeSourceCommands(home, $"{_lab.Folder}/rsync.conf"), idle.Id, $"{_lab.Folder}/moment", null));
         var good = new HomeMarker("c1", "db/0", 1, DateTimeOffset.UnixEpoch);
         var other = good with { ReplacedAt = DateTimeOffset.UnixEpoch.AddDays(1) };
         foreach (var (marker, data) in new[] { (good, "good 1"), (good, "good 2"), (good, "good 3"), (other, "other 1"), (other, "other 2"), (other, "other 3") })
@@ -86,12 +86,12 @@ public sealed class StandbyRoundTests : IAsyncLifetime
             await new StandbyRound(_lab.Driver, folder, source, progress, () => ++now, TimeSpan.FromSeconds(20)).RunAsync(CancellationToken.None);
         }
 
-        resting.Kill();
-        var (whole, former) = (await File.ReadAllTextAsync($"{folder.TreeOf(folder.Whole!.Tree)}/data"), Directory.GetDirectories($"{_lab.Folder}/homes/db", "0.former-*").Select(aside => (File.ReadAllText($"{aside}/data"), HomeMarker.Read(aside)!.KeptUntil > DateTimeOffset.UnixEpoch)).ToList());
-        WholeFolder.Delete(home);
-        WholeFolder.Delete($"{_lab.Folder}/homes");
-        Assert.Equal("other 3", whole);
-        Assert.Equal([("good 3", true)], former);
+        idle.Kill();
+        var (complete, previous) = (await File.ReadAllTextAsync($"{folder.TreeOf(folder.Complete!.Tree)}/data"), Directory.GetDirectories($"{_lab.Folder}/homes/db", "0.former-*").Select(aside => (File.ReadAllText($"{aside}/data"), HomeMarker.Read(aside)!.KeptUntil > DateTimeOffset.UnixEpoch)).ToList());
+        DirectoryTree.Delete(home);
+        DirectoryTree.Delete($"{_lab.Folder}/homes");
+        Assert.Equal("other 3", complete);
+        Assert.Equal([("good 3", true)], previous);
     }
 
     /// <summary>The damage stands for a copy that rsync got wrong: size and modification time are those of the original.</summary>
@@ -106,11 +106,11 @@ public sealed class StandbyRoundTests : IAsyncLifetime
         var damaged = $"{folder.TreeOf(first.Tree)}/data";
         await File.WriteAllTextAsync(damaged, "wrong");
         await Process.Start("touch", ["-r", $"{home}/data", damaged]).WaitForExitAsync();
-        File.Delete(StandbyFiles.CheckedList(folder, first.Tree));
+        File.Delete(StandbyChangeTracker.CheckedList(folder, first.Tree));
         await File.WriteAllTextAsync($"{home}/other", "2");
 
         await Assert.ThrowsAsync<WorkException>(round);
-        Assert.Equal(second, folder.Whole);
+        Assert.Equal(second, folder.Complete);
 
         Assert.Equal("right", await File.ReadAllTextAsync($"{folder.TreeOf((await round()).Tree)}/data"));
     }
@@ -134,7 +134,7 @@ public sealed class StandbyRoundTests : IAsyncLifetime
             await Assert.ThrowsAsync<WorkException>(round);
 
             Assert.Equal(begun, Directory.GetLastWriteTimeUtc(folder.Path));
-            Assert.Equal(complete, folder.Whole);
+            Assert.Equal(complete, folder.Complete);
         }
         finally
         {
@@ -143,19 +143,19 @@ public sealed class StandbyRoundTests : IAsyncLifetime
     }
 
     /// <summary>A home that nothing writes to, its standby below <paramref name="disk"/>, and a function that runs a round.</summary>
-    private async Task<(string Home, StandbyFolder Folder, Func<Task<WholeTree>> Round)> RestingHomeAsync(string disk)
+    private async Task<(string Home, StandbyFolder Folder, Func<Task<CompleteCopy>> Round)> RestingHomeAsync(string disk)
     {
         var home = Directory.CreateDirectory($"{_lab.Folder}/home").FullName;
         await File.WriteAllTextAsync($"{home}/{HomeMarker.FileName}", "{}");
         var folder = new StandbyFolder($"{Directory.CreateDirectory(disk).FullName}/homes/db/0.standby");
-        var source = new HeldTree(_lab.Driver, new OfferedHome(home, $"{_lab.Folder}/rsync.conf"), 0, $"{_lab.Folder}/moment", null);
+        var source = new PausableSource(_lab.Driver, new HomeSourceCommands(home, $"{_lab.Folder}/rsync.conf"), 0, $"{_lab.Folder}/moment", null);
         return (home, folder, RoundAsync);
 
-        async Task<WholeTree> RoundAsync()
+        async Task<CompleteCopy> RoundAsync()
         {
             // With Many = 0 a resting home is copied without a hold.
             using var progress = new CopyProgress($"{_lab.Folder}/progress", TimeProvider.System);
-            return await new StandbyRound(_lab.Driver, folder, source, progress, () => 1, TimeSpan.FromSeconds(20)) { Many = 0 }.RunAsync(default);
+            return await new StandbyRound(_lab.Driver, folder, source, progress, () => 1, TimeSpan.FromSeconds(20)) { LargeListBytes = 0 }.RunAsync(default);
         }
     }
 
@@ -163,10 +163,10 @@ public sealed class StandbyRoundTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _lab.DisposeAsync();
 
-    private static int Number(string variable, int or) => int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : or;
+    private static int Number(string variable, int fallback) => int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : fallback;
 
     /// <returns>The differences (empty if there are none), and the number of rounds that produced a new copy.</returns>
-    private async Task<(string Problem, int Whole)> ProblemAsync(int seed)
+    private async Task<(string Problem, int Whole)> FindDifferenceAsync(int seed)
     {
         var (home, random, now) = ($"{_lab.Folder}/home-{seed}", new Random(seed), 0L);
         var folder = new StandbyFolder($"{_lab.Folder}/homes-{seed}/db/0.standby");
@@ -175,8 +175,8 @@ public sealed class StandbyRoundTests : IAsyncLifetime
         await RunAsync("make", $"{seed}", home);
         using var progress = new CopyProgress($"{_lab.Folder}/progress-{seed}", TimeProvider.System);
         using var changing = Start("change", $"{seed}", home);
-        var source = new HeldTree(_lab.Driver, new OfferedHome(home, $"{_lab.Folder}/rsync-{seed}.conf"), changing.Id, $"{_lab.Folder}/moment-{seed}", random);
-        var (rounds, moments) = (0, new Dictionary<long, string>());
+        var source = new PausableSource(_lab.Driver, new HomeSourceCommands(home, $"{_lab.Folder}/rsync-{seed}.conf"), changing.Id, $"{_lab.Folder}/moment-{seed}", random);
+        var (rounds, snapshots) = (0, new Dictionary<long, string>());
         try
         {
             for (var number = 1; number <= Rounds; number++)
@@ -184,8 +184,8 @@ public sealed class StandbyRoundTests : IAsyncLifetime
                 try
                 {
                     // Each round is a new object, like a restarted daemon that knows only what is on disk.
-                    var copy = await new StandbyRound(_lab.Driver, folder, source, progress, () => ++now, TimeSpan.FromSeconds(20)) { Large = seed % 2 == 0 ? 1 : HotFiles.Large }.RunAsync(CancellationToken.None);
-                    moments[copy.MomentMs] = source.Moment;
+                    var copy = await new StandbyRound(_lab.Driver, folder, source, progress, () => ++now, TimeSpan.FromSeconds(20)) { MinHotFileBytes = seed % 2 == 0 ? 1 : HotFiles.MinFileBytes }.RunAsync(CancellationToken.None);
+                    snapshots[copy.MomentMs] = source.LastSnapshot;
                     rounds++;
                 }
                 catch (WorkException)
@@ -193,9 +193,9 @@ public sealed class StandbyRoundTests : IAsyncLifetime
                     // The connection broke. The previous complete copy must still be intact.
                 }
 
-                if (folder.Whole is { } whole && await CompareAsync(moments[whole.MomentMs], folder.TreeOf(whole.Tree)) is { Length: > 0 } problem)
+                if (folder.Complete is { } complete && await CompareAsync(snapshots[complete.MomentMs], folder.TreeOf(complete.Tree)) is { Length: > 0 } difference)
                 {
-                    return ($"after round {number}: {problem}", rounds);
+                    return ($"after round {number}: {difference}", rounds);
                 }
             }
 
@@ -206,82 +206,82 @@ public sealed class StandbyRoundTests : IAsyncLifetime
         {
             changing.Kill();
             await changing.WaitForExitAsync();
-            WholeFolder.Delete(home);
-            WholeFolder.Delete(folder.Path);
-            Directory.GetDirectories(_lab.Folder, $"moment-{seed}-*").ToList().ForEach(WholeFolder.Delete);
+            DirectoryTree.Delete(home);
+            DirectoryTree.Delete(folder.Path);
+            Directory.GetDirectories(_lab.Folder, $"moment-{seed}-*").ToList().ForEach(DirectoryTree.Delete);
         }
     }
 
     /// <summary>Resets the marker's timestamp first, because every scan of the home touches it.</summary>
-    private static async Task<string> CompareAsync(string moment, string tree)
+    private static async Task<string> CompareAsync(string snapshot, string tree)
     {
-        foreach (var folder in new[] { moment, tree })
+        foreach (var folder in new[] { snapshot, tree })
         {
             File.SetLastWriteTimeUtc($"{folder}/{HomeMarker.FileName}", DateTime.UnixEpoch);
         }
 
-        return await RunAsync("compare", moment, tree);
+        return await RunAsync("compare", snapshot, tree);
     }
 
     private static Process Start(params string[] arguments) =>
-        Process.Start(new ProcessStartInfo("/usr/bin/python3", [Path.Combine(Repository.Root, Program), .. arguments]) { RedirectStandardOutput = true })!;
+        Process.Start(new ProcessStartInfo("/usr/bin/python3", [Path.Combine(Repository.Root, Script), .. arguments]) { RedirectStandardOutput = true })!;
 
     private static async Task<string> RunAsync(params string[] arguments)
     {
-        using var program = Start(arguments);
-        var said = await program.StandardOutput.ReadToEndAsync();
-        await program.WaitForExitAsync();
-        Assert.True(program.ExitCode == (said.Length > 0 ? 1 : 0), $"{arguments[0]} ended with exit code {program.ExitCode}");
-        return said;
+        using var process = Start(arguments);
+        var output = await process.StandardOutput.ReadToEndAsync();
+        await process.WaitForExitAsync();
+        Assert.True(process.ExitCode == (output.Length > 0 ? 1 : 0), $"{arguments[0]} ended with exit code {process.ExitCode}");
+        return output;
     }
 
     /// <summary>
     /// Simulates the source node without a network. While the program is paused, it copies the home for later comparison.
     /// </summary>
-    private sealed class HeldTree(IDriver driver, OfferedHome home, int program, string moments, Random? random) : IHomeSource
+    private sealed class PausableSource(IDriver driver, HomeSourceCommands home, int pid, string snapshotPrefix, Random? random) : IHomeSource
     {
-        private const int OneBreaksOf = 12;
-        private const int LongestMs = 400;
+        private const int BreakOneIn = 12;
+        private const int MaxBreakDelayMs = 400;
 
-        private int _moments;
+        private int _snapshotCount;
 
         public string Name => "there";
 
-        public bool WasHeld { get; private set; }
+        public bool WasPaused { get; private set; }
 
         /// <summary>Path of the copy of the home that was taken during the last pause.</summary>
-        public string Moment => $"{moments}-{_moments}";
+        public string LastSnapshot => $"{snapshotPrefix}-{_snapshotCount}";
 
-        public async Task<SourceEnd> JoinAsync(string what, Stream up, Stream down, CancellationToken cancel)
+        public async Task<SourceResult> ConnectAsync(string what, Stream up, Stream down, CancellationToken cancel)
         {
-            using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            if (random?.Next(OneBreaksOf) == 0)
+            using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+            if (random?.Next(BreakOneIn) == 0)
             {
-                life.CancelAfter(random.Next(LongestMs));
+                lifetime.CancelAfter(random.Next(MaxBreakDelayMs));
             }
 
             try
             {
-                var end = await new JoinedProgram(ProgramFor(what), driver).RunAsync(up.CopyToAsync, (output, stop) => DrainAsync(output, down, stop), life.Token);
-                return new SourceEnd(null, new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.LastWords });
+                var end = await new PipedProcess(CommandFor(what), driver).RunAsync(up.CopyToAsync, (output, stop) => DrainAsync(output, down, stop), lifetime.Token);
+                return new SourceResult(null, new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.StderrTail });
             }
-            catch (Exception broken) when (broken is OperationCanceledException or IOException)
+            catch (Exception failure) when (failure is OperationCanceledException or IOException)
             {
                 await down.DisposeAsync();
-                return new SourceEnd(cancel.IsCancellationRequested ? null : new RpcException(new Status(StatusCode.Unavailable, "the connection was lost")), null);
+                return new SourceResult(cancel.IsCancellationRequested ? null : new RpcException(new Status(StatusCode.Unavailable, "the connection was lost")), null);
             }
         }
 
-        private BoundedCommand ProgramFor(string what)
+        private BoundedCommand CommandFor(string what)
         {
             if (what == HotFiles.Name)
             {
-                return home.Blocks([GuardLab.Program]);
+                return home.Blocks([GuardLab.Executable]);
             }
 
             if (what == ContentCheck.Stream)
             {
-                return home.Digests([GuardLab.Program]);
+                return home.Digests([GuardLab.Executable]);
             }
 
             if (what == HomeCopy.Size)
@@ -289,27 +289,27 @@ public sealed class StandbyRoundTests : IAsyncLifetime
                 return home.Size();
             }
 
-            if (what != OfferedHome.Held)
+            if (what != HomeSourceCommands.PausedEntries)
             {
-                return what == OfferedHome.Entries ? home.AllEntries(isHeld: false) : home.Data(Rsync.Find(Name), isLive: true);
+                return what == HomeSourceCommands.Entries ? home.AllEntries(isPaused: false) : home.Data(Rsync.Find(Name), isLive: true);
             }
 
-            WasHeld = true;
+            WasPaused = true;
             Signal("STOP");
 
             // The process finishes its current system call before it stops.
-            while (!File.ReadAllText($"/proc/{program}/stat").Contains(") T ", StringComparison.Ordinal))
+            while (!File.ReadAllText($"/proc/{pid}/stat").Contains(") T ", StringComparison.Ordinal))
             {
                 Thread.Yield();
             }
 
-            return home.AllEntries(isHeld: true) with { Release = ReleaseAsync };
+            return home.AllEntries(isPaused: true) with { Release = ReleaseAsync };
         }
 
         private async Task<(int ExitCode, string LastWords)> ReleaseAsync()
         {
-            _moments++;
-            using var copy = Process.Start("cp", ["-a", home.Folder, Moment]);
+            _snapshotCount++;
+            using var copy = Process.Start("cp", ["-a", home.Folder, LastSnapshot]);
             await copy.WaitForExitAsync();
             Signal("CONT");
             return (0, "1");
@@ -317,7 +317,7 @@ public sealed class StandbyRoundTests : IAsyncLifetime
 
         private void Signal(string name)
         {
-            using var kill = Process.Start("kill", [$"-{name}", $"{program}"]);
+            using var kill = Process.Start("kill", [$"-{name}", $"{pid}"]);
             kill.WaitForExit();
         }
 

@@ -12,9 +12,9 @@ public sealed class StandbyScheduleTests
     [InlineData(4, new long[0])]
     public void Urgent_rounds_go_first_and_then_the_oldest_copy(int running, long[] expected)
     {
-        var records = MakeRunning.Cluster(1);
-        records.Apply(MakeRunning.Put(MakeRunning.Spec("db")));
-        records.Apply(MakeRunning.Decide(MakeRunning.Decision(records, "place", "db", 0, "n1")));
+        var records = ComponentCommandBuilder.Cluster(1);
+        records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("db")));
+        records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(records, "place", "db", 0, "n1")));
         var db = records.Assigned("db", 0);
         DueRound[] due = [new(db, 30, false), new(db, 20, false), new(db, 0, false), new(db, 40, true)];
 

@@ -14,10 +14,10 @@ public sealed class UsersAndStandbysTests
     public void The_source_keeps_its_copy_until_the_standby_of_the_target_has_the_user()
     {
         _world.Standby = new StandbyCopy(1, 0, "");
-        _world.Until(_ => _world.Ticked > 2 * UserMoveWorld.Keep);
+        _world.Until(_ => _world.Elapsed > 2 * UserMoveWorld.Keep);
         Assert.True(_world.HasData(UserMoveWorld.Source));
 
-        _world.Standby = new StandbyCopy((long)_world.Ticked.TotalMilliseconds, 0, "");
+        _world.Standby = new StandbyCopy((long)_world.Elapsed.TotalMilliseconds, 0, "");
         _world.Until(job => job.State == JobState.Done);
         Assert.False(_world.HasData(UserMoveWorld.Source));
     }
@@ -31,7 +31,7 @@ public sealed class UsersAndStandbysTests
         _world.Until(job => job.Step == "switch");
         _world.Cancel();
         _world.Until(job => !job.IsOpen);
-        var failover = FailoverJob.Of(UserMoveWorld.Source, machineOff: false);
+        var failover = FailoverJob.Create(UserMoveWorld.Source, machineOff: false);
         var input = new StepInput { State = _world.Records.State, HomeOf = (_, _) => UserMoveWorld.Source };
 
         var result = FrozenUsers.Thaw(failover, input, _world.Records.Assigned("core", 0), _world.Job.StartedMs + offsetMs);

@@ -12,12 +12,12 @@ public sealed class FakeEngine : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-engine-").FullName;
     private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly List<JsonObject> _containers = [];
-    private readonly Action<string> _hear;
+    private readonly Action<string> _onAction;
 
     /// <summary>Starts the fake. The callback receives each action on a container, such as "stop web".</summary>
-    public FakeEngine(Action<string> hear)
+    public FakeEngine(Action<string> onAction)
     {
-        _hear = hear;
+        _onAction = onAction;
         _listener.Bind(new UnixDomainSocketEndPoint(SocketPath));
         _listener.Listen();
         new Thread(Serve) { IsBackground = true }.Start();
@@ -28,7 +28,7 @@ public sealed class FakeEngine : IDisposable
     internal Engine Engine => new(SocketPath);
 
     /// <summary>An action that fails once, such as "stop web".</summary>
-    public string? Refuses { get; set; }
+    public string? FailNext { get; set; }
 
     public FakeEngine Add(string name, string project = "wiki", string? needs = "", string restart = "no", string status = "running", string[]? environment = null, params (string Volume, string Source, string Target)[] mounts)
     {
@@ -81,7 +81,7 @@ public sealed class FakeEngine : IDisposable
     private (int Status, string Body) Answer(Stream stream)
     {
         using var reader = new StreamReader(stream, Encoding.ASCII, leaveOpen: true);
-        var (words, length) = (reader.ReadLine()!.Split(' '), 0);
+        var (requestLine, length) = (reader.ReadLine()!.Split(' '), 0);
         while (reader.ReadLine() is { Length: > 0 } line)
         {
             length = line.StartsWith("Content-Length: ", StringComparison.Ordinal) ? int.Parse(line[16..], CultureInfo.InvariantCulture) : length;
@@ -91,7 +91,7 @@ public sealed class FakeEngine : IDisposable
         reader.ReadBlock(body);
         lock (_containers)
         {
-            return Answer(words[1].Split('?')[0].Split('/', StringSplitOptions.RemoveEmptyEntries), new string(body));
+            return Answer(requestLine[1].Split('?')[0].Split('/', StringSplitOptions.RemoveEmptyEntries), new string(body));
         }
     }
 
@@ -112,7 +112,7 @@ public sealed class FakeEngine : IDisposable
         {
             "json" => (200, container.ToJsonString()),
             "update" => Update(container, JsonNode.Parse(body)!["RestartPolicy"]!),
-            var told => Tell(container, told),
+            var action => RunAction(container, action),
         };
     }
 
@@ -122,12 +122,12 @@ public sealed class FakeEngine : IDisposable
         return (200, "{}");
     }
 
-    private (int Status, string Body) Tell(JsonObject container, string told)
+    private (int Status, string Body) RunAction(JsonObject container, string action)
     {
-        var (what, next) = ($"{told} {container["Id"]}", told == "stop" ? "exited" : "running");
-        if (Refuses == what)
+        var (what, next) = ($"{action} {container["Id"]}", action == "stop" ? "exited" : "running");
+        if (FailNext == what)
         {
-            Refuses = null;
+            FailNext = null;
             return (500, """{"message":"no"}""");
         }
 
@@ -137,7 +137,7 @@ public sealed class FakeEngine : IDisposable
         }
 
         container["State"]!["Status"] = next;
-        _hear(what);
+        _onAction(what);
         return (204, "");
     }
 }

@@ -21,21 +21,21 @@ public sealed class ProjectFolderTests
         """);
 
     [Fact]
-    public void Volumes_become_the_folders_that_parts_name_and_one_that_is_shared_comes_once()
+    public void Volumes_become_the_folders_that_parts_name_and_a_shared_volume_is_copied_once()
     {
         Assert.Equal(
             ["wiki_db -> /db", "wiki_files -> /files"],
-            Places(Wiki, Volume("web", "wiki_files", "/srv"), Volume("db", "wiki_files", "/backup"), Volume("db", "wiki_db", "/var/db"), new ProjectMount("web", "", "/etc/conf", "/conf", IsWritable: false)));
+            Mappings(Wiki, Volume("web", "wiki_files", "/srv"), Volume("db", "wiki_files", "/backup"), Volume("db", "wiki_db", "/var/db"), new ProjectMount("web", "", "/etc/conf", "/conf", IsWritable: false)));
     }
 
     /// <summary>An image can declare volumes that the compose file does not name.</summary>
     [Fact]
-    public void A_volume_without_a_name_comes_along_and_so_does_one_within_another()
+    public void Anonymous_and_nested_volumes_are_copied_too()
     {
         Assert.Equal(
             [$"wiki_files -> /files", "wiki_inner -> /files/inner", $"{Unnamed} -> /parts/web/cache"],
-            Places(Wiki, Volume("web", "wiki_files", "/srv"), Volume("web", "wiki_inner", "/srv/inner"), Volume("web", Unnamed, "/cache")));
-        Assert.Equal([$"{Unnamed} -> /data"], Places(Read("component: cache\nimage: redis:7\n"), Volume("redis", Unnamed, "/data")));
+            Mappings(Wiki, Volume("web", "wiki_files", "/srv"), Volume("web", "wiki_inner", "/srv/inner"), Volume("web", Unnamed, "/cache")));
+        Assert.Equal([$"{Unnamed} -> /data"], Mappings(Read("component: cache\nimage: redis:7\n"), Volume("redis", Unnamed, "/data")));
     }
 
     [Fact]
@@ -43,24 +43,24 @@ public sealed class ProjectFolderTests
     {
         ProjectFolder[] all = [new("a", "/a", "/files"), new("b", "/b", "/files/inner"), new("c", "/c", "/files2")];
 
-        Assert.Equal(["/inner"], all[0].Within(all));
+        Assert.Equal(["/inner"], all[0].NestedPaths(all));
     }
 
     [Fact]
-    public void No_volume_is_left_behind_unsaid()
+    public void No_volume_is_silently_left_behind()
     {
-        var refusal = Assert.Throws<WorkException>(() => Places(Wiki, Volume("db", "wiki_logs", "/logs")));
+        var error = Assert.Throws<WorkException>(() => Mappings(Wiki, Volume("db", "wiki_logs", "/logs")));
 
-        Assert.Contains("wiki_logs of db would be left behind", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("wiki_logs of db would be left behind", error.Message, StringComparison.Ordinal);
     }
 
     private static ProjectMount Volume(string service, string name, string target) => new(service, name, $"/volumes/{name}", target, IsWritable: true);
 
-    private static IEnumerable<string> Places(ComponentSpec spec, params ProjectMount[] mounts) => ProjectFolder.Of(spec, mounts, _ => true).Select(folder => $"{folder.Name} -> {folder.Place}");
+    private static IEnumerable<string> Mappings(ComponentSpec spec, params ProjectMount[] mounts) => ProjectFolder.Collect(spec, mounts, _ => true).Select(folder => $"{folder.Name} -> {folder.HomePath}");
 
     private static ComponentSpec Read(string yaml)
     {
-        var image = new ArtifactFacts(new string('0', 64), 1, $"sha256:{new string('0', 64)}");
+        var image = new ArtifactInfo(new string('0', 64), 1, $"sha256:{new string('0', 64)}");
         var (specs, faults) = SpecFiles.Read([new SpecFile("wiki.yaml", yaml, SpecFiles.Contents(yaml).ToDictionary(content => content.Name, _ => image))]);
         Assert.Empty(faults);
         return specs[0];

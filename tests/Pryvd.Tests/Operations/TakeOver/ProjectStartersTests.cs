@@ -39,21 +39,21 @@ public sealed class ProjectStartersTests : IDisposable
         }
 
         Assert.Equal(["compose@wiki.service", "wiki.service"], Starters.Units("wiki", "/srv/wiki"));
-        Assert.Empty(Starters.Holding(Starters.Units("wiki", "/srv/wiki")));
+        Assert.Empty(Starters.RestartingUnits(Starters.Units("wiki", "/srv/wiki")));
 
-        Assert.All(Starters.Disable(["compose@wiki.service", "wiki.service"]), said => Assert.Contains("disabled", said, StringComparison.Ordinal));
+        Assert.All(Starters.Disable(["compose@wiki.service", "wiki.service"]), message => Assert.Contains("disabled", message, StringComparison.Ordinal));
         Assert.Equal([_root.In("etc/systemd/system/multi-user.target.wants/wiki2.service")], Directory.GetFiles(_root.In("etc/systemd/system/multi-user.target.wants")));
     }
 
     [Fact]
-    public void A_unit_that_starts_it_again_at_once_is_told_from_one_that_does_so_with_the_machine()
+    public void A_unit_that_restarts_the_project_is_distinguished_from_one_that_starts_it_at_boot()
     {
         Write("etc/systemd/system/wiki.service", "[Service]\nRestart=always\nExecStart=/usr/bin/docker-compose -p wiki up\n");
-        Assert.Equal(["wiki.service"], Starters.Holding(Starters.Units("wiki", "")));
+        Assert.Equal(["wiki.service"], Starters.RestartingUnits(Starters.Units("wiki", "")));
     }
 
     [Fact]
-    public void Lines_of_crontabs_and_scripts_are_named_with_their_places()
+    public void Lines_of_crontabs_and_scripts_are_reported_with_their_locations()
     {
         Write("etc/crontab", "# cd /srv/wiki && docker compose up -d\n*/5 * * * * root cd /srv/wiki && docker compose up -d\n0 3 * * * root cd /srv/other && docker compose up -d\n");
         Write("var/spool/cron/crontabs/root", "@reboot /opt/start.sh\n");
@@ -61,9 +61,9 @@ public sealed class ProjectStartersTests : IDisposable
         Write("etc/cron.daily/images", "#!/bin/sh\ncd /srv/wiki\ndocker compose pull\ndocker compose up -d\n");
 
         // This FIFO has no writer, so reading it would block forever.
-        using (var made = Process.Start("mkfifo", _root.In("opt/pipe")))
+        using (var mkfifo = Process.Start("mkfifo", _root.In("opt/pipe")))
         {
-            made.WaitForExit();
+            mkfifo.WaitForExit();
         }
 
         Assert.Equal(["line 2 of /etc/crontab", "line 1 of /var/spool/cron/crontabs/root", "/etc/cron.daily/images"], Starters.Lines("wiki", "/srv/wiki"));

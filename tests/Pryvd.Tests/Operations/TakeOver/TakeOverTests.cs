@@ -13,7 +13,7 @@ public sealed class TakeOverTests : IDisposable
     private static readonly string[] AsBefore = ["db running always", "web running no", "job exited no"];
 
     private readonly string _data = Directory.CreateTempSubdirectory("pryvd-take-over-").FullName;
-    private readonly List<string> _story = [];
+    private readonly List<string> _steps = [];
     private readonly FakeEngine _engine;
     private readonly Successor _successor;
 
@@ -22,29 +22,29 @@ public sealed class TakeOverTests : IDisposable
 
     public TakeOverTests()
     {
-        _engine = new FakeEngine(Happens).Add("db", restart: "always").Add("web", needs: "db:service_healthy:false").Add("job", status: "exited");
+        _engine = new FakeEngine(Record).Add("db", restart: "always").Add("web", needs: "db:service_healthy:false").Add("job", status: "exited");
         _successor = new Successor(Step);
-        Folder.TryTake()!.Dispose();
+        Folder.TryLock()!.Dispose();
     }
 
     private TakeOverFolder Folder => new(_data);
 
-    private FilledHome Home => new(new AgentPaths(_data), "cluster", new InstanceId("wiki", 0));
+    private TakeOverHome Home => new(new AgentPaths(_data), "cluster", new InstanceId("wiki", 0));
 
     private TakeOver Subject => new(Folder, new ProjectEngine(_engine.Engine), Home, _successor, isLast => Step(isLast ? "copy the rest" : "copy"), _ => { });
 
-    private TakeOverNote Note => new("wiki", "wiki", _engine.SocketPath, TakeOverStage.Copying, new ProjectEngine(_engine.Engine).Find("wiki").Containers);
+    private TakeOverJournal Journal => new("wiki", "wiki", _engine.SocketPath, TakeOverStage.Copying, new ProjectEngine(_engine.Engine).Find("wiki").Containers);
 
     [Fact]
     public async Task The_project_runs_until_most_is_copied_and_the_instance_starts_when_all_is()
     {
-        await Subject.RunAsync(Note, TimeProvider.System);
+        await Subject.RunAsync(Journal, TimeProvider.System);
 
-        Assert.Equal(["copy", "prepare", "apply", "stop web", "stop db", "copy the rest", "start", "healthy"], _story);
+        Assert.Equal(["copy", "prepare", "apply", "stop web", "stop db", "copy the rest", "start", "healthy"], _steps);
         Assert.Equal(["db exited no", "web exited no", "job exited no"], _engine.Containers);
         Assert.Null(HomeMarker.Read(Home.Folder)!.FilledBy);
-        Assert.False(File.Exists(Folder.Note));
-        Assert.Equal("wiki", Assert.Single(Folder.Taken()).Project);
+        Assert.False(File.Exists(Folder.Journal));
+        Assert.Equal("wiki", Assert.Single(Folder.ListCompleted()).Project);
     }
 
     [Theory]
@@ -55,16 +55,16 @@ public sealed class TakeOverTests : IDisposable
     [InlineData("copy the rest", "copy, prepare, apply, stop web, stop db, copy the rest, start db, start web, remove")]
     [InlineData("start", "copy, prepare, apply, stop web, stop db, copy the rest, start, remove, start db, start web")]
     [InlineData("healthy", "copy, prepare, apply, stop web, stop db, copy the rest, start, healthy, remove, start db, start web")]
-    public async Task After_a_failure_the_project_runs_as_before(string broken, string story)
+    public async Task After_a_failure_the_project_runs_as_before(string broken, string steps)
     {
-        (_broken, _engine.Refuses) = (broken, broken);
+        (_broken, _engine.FailNext) = (broken, broken);
 
-        await Assert.ThrowsAnyAsync<Exception>(() => Subject.RunAsync(Note, TimeProvider.System));
+        await Assert.ThrowsAnyAsync<Exception>(() => Subject.RunAsync(Journal, TimeProvider.System));
 
-        Assert.Equal(story, string.Join(", ", _story));
+        Assert.Equal(steps, string.Join(", ", _steps));
         Assert.Equal(AsBefore, _engine.Containers);
         Assert.False(Directory.Exists(Home.Folder));
-        Assert.False(File.Exists(Folder.Note));
+        Assert.False(File.Exists(Folder.Journal));
     }
 
     [Theory]
@@ -73,15 +73,15 @@ public sealed class TakeOverTests : IDisposable
     [InlineData(nameof(TakeOverStage.Starting), false, "", "stop db, remove, start db, start web")]
     [InlineData(nameof(TakeOverStage.Starting), true, "healthy", "stop db, healthy, remove, start db, start web")]
     [InlineData(nameof(TakeOverStage.Starting), true, "", "stop db, healthy")]
-    public async Task A_take_over_whose_process_died_is_brought_to_its_end(string stage, bool isOpen, string broken, string story)
+    public async Task A_take_over_whose_process_died_is_completed_or_rolled_back(string stage, bool isOpen, string broken, string steps)
     {
-        var note = Note with { Stage = Enum.Parse<TakeOverStage>(stage) };
-        Home.Begin(DateTimeOffset.UnixEpoch);
-        note.Write(Folder.Note);
-        if (note.Stage != TakeOverStage.Copying)
+        var journal = Journal with { Stage = Enum.Parse<TakeOverStage>(stage) };
+        Home.Create(DateTimeOffset.UnixEpoch);
+        journal.Write(Folder.Journal);
+        if (journal.Stage != TakeOverStage.Copying)
         {
-            await new ProjectEngine(_engine.Engine).StopAsync(note.Containers);
-            _story.Remove("stop web");
+            await new ProjectEngine(_engine.Engine).StopAsync(journal.Containers);
+            _steps.Remove("stop web");
         }
 
         if (isOpen)
@@ -89,14 +89,14 @@ public sealed class TakeOverTests : IDisposable
             Home.Open();
         }
 
-        Assert.True(Folder.IsLeft());
+        Assert.True(Folder.IsAbandoned());
         _broken = broken;
-        var ending = Subject.EndAsync(TakeOverNote.Read(Folder.Note));
+        var ending = Subject.RecoverAsync(TakeOverJournal.Read(Folder.Journal));
         await (broken.Length > 0 ? Assert.ThrowsAsync<IOException>(() => ending) : ending);
 
-        Assert.Equal(story, string.Join(", ", _story));
-        Assert.Equal(story.EndsWith("healthy", StringComparison.Ordinal) ? ["db exited no", "web exited no", "job exited no"] : AsBefore, _engine.Containers);
-        Assert.False(Folder.IsLeft());
+        Assert.Equal(steps, string.Join(", ", _steps));
+        Assert.Equal(steps.EndsWith("healthy", StringComparison.Ordinal) ? ["db exited no", "web exited no", "job exited no"] : AsBefore, _engine.Containers);
+        Assert.False(Folder.IsAbandoned());
     }
 
     /// <summary>The next daemon removes the component from the cluster. The project runs in the meantime.</summary>
@@ -104,42 +104,42 @@ public sealed class TakeOverTests : IDisposable
     public async Task The_project_comes_back_without_a_daemon()
     {
         (_broken, _successor.HasDaemon) = ("healthy", false);
-        await Assert.ThrowsAsync<IOException>(() => Subject.RunAsync(Note, TimeProvider.System));
+        await Assert.ThrowsAsync<IOException>(() => Subject.RunAsync(Journal, TimeProvider.System));
         Assert.Equal(AsBefore, _engine.Containers);
         Assert.NotNull(HomeMarker.Read(Home.Folder)!.FilledBy);
 
-        _story.Clear();
+        _steps.Clear();
         _successor.HasDaemon = true;
-        await Subject.EndAsync(TakeOverNote.Read(Folder.Note));
-        Assert.Equal(["remove"], _story);
+        await Subject.RecoverAsync(TakeOverJournal.Read(Folder.Journal));
+        Assert.Equal(["remove"], _steps);
         Assert.Equal(AsBefore, _engine.Containers);
         Assert.False(Directory.Exists(Home.Folder));
-        Assert.False(Folder.IsLeft());
+        Assert.False(Folder.IsAbandoned());
     }
 
     [Fact]
-    public async Task Nothing_begins_where_the_instance_has_data_already()
+    public async Task A_take_over_does_not_start_if_the_instance_already_has_data()
     {
         Directory.CreateDirectory(Home.Folder);
 
-        await Assert.ThrowsAsync<IOException>(() => Subject.RunAsync(Note, TimeProvider.System));
+        await Assert.ThrowsAsync<IOException>(() => Subject.RunAsync(Journal, TimeProvider.System));
 
-        Assert.Empty(_story);
+        Assert.Empty(_steps);
         Assert.True(Directory.Exists(Home.Folder));
     }
 
     [Fact]
-    public void Nobody_ends_a_take_over_that_is_under_way()
+    public void A_running_take_over_is_not_treated_as_abandoned()
     {
-        Note.Write(Folder.Note);
-        using var own = Folder.TryTake();
+        Journal.Write(Folder.Journal);
+        using var own = Folder.TryLock();
 
-        Assert.False(Folder.IsLeft());
+        Assert.False(Folder.IsAbandoned());
     }
 
     /// <summary>podman-compose creates dependencies before the containers that need them.</summary>
     [Fact]
-    public void Containers_without_written_needs_start_in_the_order_in_which_they_were_made()
+    public void Containers_without_declared_dependencies_start_in_creation_order()
     {
         using var engine = new FakeEngine(_ => { }).Add("db", needs: null).Add("web", needs: null).Add("proxy", needs: null);
 
@@ -152,17 +152,17 @@ public sealed class TakeOverTests : IDisposable
         Directory.Delete(_data, recursive: true);
     }
 
-    private void Happens(string what)
+    private void Record(string what)
     {
-        lock (_story)
+        lock (_steps)
         {
-            _story.Add(what);
+            _steps.Add(what);
         }
     }
 
     private Task Step(string what)
     {
-        Happens(what);
+        Record(what);
         return what == _broken ? Task.FromException(new IOException(what)) : Task.CompletedTask;
     }
 
@@ -174,7 +174,7 @@ public sealed class TakeOverTests : IDisposable
 
         public Task StartAsync() => step("start");
 
-        public Task UntilHealthyAsync() => step("healthy");
+        public Task WaitUntilHealthyAsync() => step("healthy");
 
         /// <summary>Whether a daemon is running to forward requests to the cluster.</summary>
         public bool HasDaemon { get; set; } = true;

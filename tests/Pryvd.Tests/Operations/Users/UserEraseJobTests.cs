@@ -19,9 +19,9 @@ namespace Pryvd.Tests.Operations;
 /// </summary>
 public sealed class UserEraseJobTests
 {
-    private const long End = 1_900_000_000_000;
+    private const long ExpiresMs = 1_900_000_000_000;
 
-    private readonly MemoryRecords _records = MakeRunning.Cluster(1).Raised();
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster(1).WithLatestVersion();
     private readonly List<string> _done = [];
     private readonly Dictionary<string, WorkResult> _results = [];
 
@@ -31,18 +31,18 @@ public sealed class UserEraseJobTests
     /// <summary>The action that always fails.</summary>
     private string _broken = "";
 
-    private string[] _backups = [$"{End} 3 backups of core/0"];
+    private string[] _backups = [$"{ExpiresMs} 3 backups of core/0"];
     private string[] _copies = ["+the former data of core/1", "0 the standby of core/0"];
     private Func<ClusterState, ClusterState> _view = state => state;
 
     public UserEraseJobTests()
     {
         Apply(Make.Set("cluster", BackupSettings.ToKey, "\"/backups\""));
-        Apply(MakeRunning.Put(MakeRunning.Spec("core", count: 2) with { Hooks = HookNames.All.Where(hook => hook.Name != HookNames.Release).ToDictionary(hook => hook.Name, _ => new HookSpec(["/bin/hook"], 60_000)) }));
+        Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 2) with { Hooks = HookNames.All.Where(hook => hook.Name != HookNames.Release).ToDictionary(hook => hook.Name, _ => new HookSpec(["/bin/hook"], 60_000)) }));
         foreach (var ordinal in new[] { 0, 1 })
         {
-            Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "core", ordinal, "n1")));
-            Apply(MakeRunning.Status("id1", _records.Assigned("core", ordinal), "healthy"));
+            Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1")));
+            Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", ordinal), "healthy"));
         }
 
         Apply(Make.Envelope(envelope => envelope.AddUsers = new AddUsers { Component = "core", Users = { new UserRecord { Name = "ana", Home = 0 }, new UserRecord { Name = "ben", Home = 0 } } }));
@@ -50,22 +50,22 @@ public sealed class UserEraseJobTests
 
     private Job Job => _records.State.Jobs.Values.Last();
 
-    private IEnumerable<FormerUser> Former => _records.Rows[Tables.FormerUsers].Select(row => FormerUserRow.Read(row.Key, Encoding.UTF8.GetString(row.Value)));
+    private IEnumerable<UserTombstone> Tombstones => _records.Rows[Tables.UserTombstones].Select(row => UserTombstoneRow.Read(row.Key, Encoding.UTF8.GetString(row.Value)));
 
     [Fact]
-    public void S9_the_data_goes_where_it_is_and_where_it_was_and_the_report_has_both()
+    public void S9_the_data_is_deleted_in_the_current_and_previous_homes_and_the_report_lists_both()
     {
         Run();
 
         Assert.Equal((JobState.Done, "the data of ana is deleted; data that remains in full copies of instances is listed with its expiry time"), (Job.State, Job.Message));
         Assert.Equal(["user-hook delete core/1", "user-hook delete core/0", "user-forget core/1 core/0", "user-remains core/1 core/0"], _done);
         Assert.Equal(["the data in core/1 on n1", "the data in core/0 on n1", "2 backups of ana", "the former data of core/1"], Job[UserEraseJob.Deleted].Split('\n').Select(line => line.Split(' ', 2)[1]));
-        Assert.StartsWith($"{End} 3 backups of core/0\n0 the standby of core/0\n", Job[UserEraseJob.Remains], StringComparison.Ordinal);
+        Assert.StartsWith($"{ExpiresMs} 3 backups of core/0\n0 the standby of core/0\n", Job[UserEraseJob.Remains], StringComparison.Ordinal);
         var eventsEndMs = Make.StartMs + (_records.State.Settings.EventsMaxAgeHours * 3_600_000);
         Assert.Contains($"\n{eventsEndMs} ", Job[UserEraseJob.Remains], StringComparison.Ordinal);
         Assert.Null(_records.FindUser("core", "ana"));
         Assert.NotNull(_records.FindUser("core", "ben"));
-        Assert.Equal(["core/0 False", "core/1 False"], Former.Select(user => $"{user.Instance} {user.IsDue}"));
+        Assert.Equal(["core/0 False", "core/1 False"], Tombstones.Select(user => $"{user.Instance} {user.IsDeletionPending}"));
 
         _done.Clear();
         Run();
@@ -75,55 +75,55 @@ public sealed class UserEraseJobTests
     [Fact]
     public void S9_an_instance_that_does_not_run_deletes_the_data_when_it_starts()
     {
-        Apply(MakeRunning.Status("id1", _records.Assigned("core", 0), "crash_loop"));
+        Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "crash_loop"));
         Run();
 
         Assert.Equal(JobState.Done, Job.State);
         Assert.Contains("core/0, which is not running", Job[UserEraseJob.Remains], StringComparison.Ordinal);
-        Assert.True(Former.Single(user => user.Instance.Ordinal == 0).IsDue);
+        Assert.True(Tombstones.Single(user => user.Instance.Ordinal == 0).IsDeletionPending);
     }
 
     [Fact]
-    public void S9_an_instance_that_runs_again_meanwhile_deletes_the_data_all_the_same()
+    public void S9_an_instance_that_recovers_during_the_job_still_deletes_the_data()
     {
-        Apply(MakeRunning.Status("id1", _records.Assigned("core", 1), "crash_loop"));
-        _meanwhile.Enqueue(MakeRunning.Status("id1", _records.Assigned("core", 1), "healthy"));
+        Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 1), "crash_loop"));
+        _meanwhile.Enqueue(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 1), "healthy"));
         Run();
 
         Assert.Equal(JobState.Done, Job.State);
-        Assert.Equal(["core/0 False", "core/1 True"], Former.Select(user => $"{user.Instance} {user.IsDue}"));
+        Assert.Equal(["core/0 False", "core/1 True"], Tombstones.Select(user => $"{user.Instance} {user.IsDeletionPending}"));
     }
 
     /// <summary>The instances of the dead node are still recorded as healthy.</summary>
     [Fact]
-    public void S9_nobody_waits_for_a_node_that_is_dead()
+    public void S9_the_job_does_not_wait_for_a_dead_node()
     {
         Apply(Make.State("n1", "ready", "unreachable"));
         Apply(Make.State("n1", "unreachable", "dead"));
         Run();
 
         Assert.DoesNotContain(_done, done => done.StartsWith(JobWork.UserHook, StringComparison.Ordinal));
-        Assert.Equal(["core/0 True", "core/1 True"], Former.Select(user => $"{user.Instance} {user.IsDue}"));
+        Assert.Equal(["core/0 True", "core/1 True"], Tombstones.Select(user => $"{user.Instance} {user.IsDeletionPending}"));
     }
 
     [Theory]
     [InlineData(JobWork.UserHook, true)]
     [InlineData(JobWork.UserForget, false)]
-    public void S9_what_cannot_be_deleted_is_said_and_nobody_is_forgotten_who_is_still_there(string broken, bool isThere)
+    public void S9_a_failed_deletion_is_reported_and_a_user_who_still_has_data_is_not_removed(string broken, bool stillExists)
     {
         _broken = broken;
         Run();
 
         Assert.Equal(JobState.Failed, Job.State);
         Assert.Contains("it broke", Job.Message, StringComparison.Ordinal);
-        Assert.Equal(isThere, _records.FindUser("core", "ana") is not null);
+        Assert.Equal(stillExists, _records.FindUser("core", "ana") is not null);
     }
 
     /// <summary>The leader cuts each answer of a node at 500 characters.</summary>
     [Fact]
     public void Long_answers_of_nodes_arrive_whole()
     {
-        _backups = [.. Enumerable.Range(0, 40).Select(number => $"{End} 3 backups of core/{number}")];
+        _backups = [.. Enumerable.Range(0, 40).Select(number => $"{ExpiresMs} 3 backups of core/{number}")];
         _copies = [.. Enumerable.Range(0, 40).Select(number => $"{number} the former data in /var/lib/pryvd/homes/core/0.moved-{number} on n1")];
         Run();
 
@@ -134,7 +134,7 @@ public sealed class UserEraseJobTests
     [Fact]
     public void A_removed_machine_is_named()
     {
-        _view = state => state with { Nodes = state.Nodes.Put(state.Nodes.FindLiving("n1")! with { Id = new("id9"), Name = "retired", State = NodeState.Decommissioned }) };
+        _view = state => state with { Nodes = state.Nodes.Put(state.Nodes.FindActive("n1")! with { Id = new("id9"), Name = "retired", State = NodeState.Decommissioned }) };
         Run();
 
         Assert.Contains("retired", Job[UserEraseJob.Remains], StringComparison.Ordinal);
@@ -154,7 +154,7 @@ public sealed class UserEraseJobTests
     [InlineData("other/by-hand", CopyRole.Orphaned, false)]
     public void Each_copy_that_may_still_have_the_user_remains(string folder, CopyRole role, bool remains)
     {
-        var copy = CopyCatalog.Classify(new NodeId("id1"), folder) with { Role = role, Generation = long.MaxValue, ExpiresMs = End };
+        var copy = CopyCatalog.Classify(new NodeId("id1"), folder) with { Role = role, Generation = long.MaxValue, ExpiresMs = ExpiresMs };
 
         var found = RemainingCopies.Find([copy], [new("core", 0), new("core", 2)], [new("core", 0)], _records.State, Make.StartMs);
 
@@ -164,25 +164,25 @@ public sealed class UserEraseJobTests
     private void Run()
     {
         var ana = UserName.Parse("ana", out _)!;
-        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(new JobChange(UserEraseJob.Of(_records.State, "core", ana, [new("core", 1), new("core", 0)]), []))));
-        for (var (tick, seen, waited) = (0, Job.Changed, 0); Job.IsOpen; tick++, waited = Job.Changed == seen ? waited + 1 : 0, seen = Job.Changed)
+        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(UserEraseJob.Create(_records.State, "core", ana, [new("core", 1), new("core", 0)]), []))));
+        for (var (tick, lastChanged, waited) = (0, Job.Changed, 0); Job.IsOpen; tick++, waited = Job.Changed == lastChanged ? waited + 1 : 0, lastChanged = Job.Changed)
         {
             Assert.True(tick < 2_000, $"{Job}");
             if (Job.Work is { } work && !_results.ContainsKey(work.Id))
             {
                 _done.Add($"{work.Action} {work.Command}");
-                if (_meanwhile.TryDequeue(out var happened))
+                if (_meanwhile.TryDequeue(out var command))
                 {
-                    Apply(happened);
+                    Apply(command);
                 }
 
                 _results[work.Id] = work.Action == _broken ? new WorkResult(work.Id, WorkState.Failed, "it broke") : new WorkResult(work.Id, WorkState.Done, Clip.To(Answer(work.Action), Job.MaxMessage));
             }
 
-            var input = new StepInput { State = _view(_records.State), NowMs = Make.StartMs, Leader = new NodeId("id1"), Waited = TimeSpan.FromSeconds(waited), Hears = _ => true, ResultOf = given => _results.GetValueOrDefault(given.Id) };
+            var input = new StepInput { State = _view(_records.State), NowMs = Make.StartMs, Leader = new NodeId("id1"), Waited = TimeSpan.FromSeconds(waited), IsResponsive = _ => true, ResultOf = requested => _results.GetValueOrDefault(requested.Id) };
             if (JobRules.Next(Job, input) is { } change)
             {
-                Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(change)));
+                Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(change)));
             }
         }
     }

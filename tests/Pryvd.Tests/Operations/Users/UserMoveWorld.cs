@@ -29,12 +29,12 @@ internal sealed class UserMoveWorld
 
     public UserMoveWorld()
     {
-        Records = MakeRunning.Cluster(3).Raised();
+        Records = ComponentCommandBuilder.Cluster(3).WithLatestVersion();
         var hooks = HookNames.All.ToDictionary(hook => hook.Name, hook => new HookSpec(["/bin/hook"], 60_000));
-        Apply(MakeRunning.Put(MakeRunning.Spec("core", count: 2) with { Hooks = hooks }));
-        Apply(MakeRunning.Decide(MakeRunning.Decision(Records, "place", "core", 0, "n2"), MakeRunning.Decision(Records, "place", "core", 1, "n3")));
-        Apply(MakeRunning.Status("id2", Records.Assigned("core", 0), "healthy"));
-        Apply(MakeRunning.Status("id3", Records.Assigned("core", 1), "healthy"));
+        Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 2) with { Hooks = hooks }));
+        Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(Records, "place", "core", 0, "n2"), ComponentCommandBuilder.Decision(Records, "place", "core", 1, "n3")));
+        Apply(ComponentCommandBuilder.Status("id2", Records.Assigned("core", 0), "healthy"));
+        Apply(ComponentCommandBuilder.Status("id3", Records.Assigned("core", 1), "healthy"));
         Apply(Make.Envelope(envelope => envelope.AddUsers = new AddUsers { Component = "core", Users = { new UserRecord { Name = "ana", Home = 0 } } }));
         Move(Target);
     }
@@ -53,31 +53,31 @@ internal sealed class UserMoveWorld
     public (string Hook, bool HasDone)? Fault { get; set; }
 
     /// <summary>The name of a hook that never returns.</summary>
-    public string Hangs { get; set; } = "";
+    public string HangingHook { get; set; } = "";
 
-    public TimeSpan CopyTakes { get; set; }
+    public TimeSpan CopyDuration { get; set; }
 
     /// <summary>Whether the import hook returns a cursor, which allows incremental copies.</summary>
-    public bool HasMarks { get; set; } = true;
+    public bool HasCursors { get; set; } = true;
 
     /// <summary>Nodes that do no work and whose reports do not arrive.</summary>
-    public HashSet<NodeId> Silent { get; } = [];
+    public HashSet<NodeId> Unresponsive { get; } = [];
 
     /// <summary>The standby that every instance has; null for none.</summary>
     public StandbyCopy? Standby { get; set; }
 
-    public void Until(Func<Job, bool> isSo)
+    public void Until(Func<Job, bool> condition)
     {
-        for (var tick = 0; !isSo(Job); tick++)
+        for (var tick = 0; !condition(Job); tick++)
         {
             Assert.True(tick < 2_000, $"{Job}");
             Tick();
         }
     }
 
-    public void Move(InstanceId to) => Commit(new JobChange(UserMoveJob.Of(User, to, Keep, frozen: TimeSpan.FromSeconds(5)), []));
+    public void Move(InstanceId to) => Commit(new JobChange(UserMoveJob.Create(User, to, Keep, frozen: TimeSpan.FromSeconds(5)), []));
 
-    public void Cancel() => Commit(new JobChange(JobRules.Cancel(Job, isNow: false)!, []));
+    public void Cancel() => Commit(new JobChange(JobRules.Cancel(Job, stopNow: false)!, []));
 
     public void Apply(CommandEnvelope envelope)
     {
@@ -89,7 +89,7 @@ internal sealed class UserMoveWorld
     /// <summary>
     /// Asserts that the user has one home, can write there and has lost nothing, and that no data remains elsewhere.
     /// </summary>
-    public void RequireAtHome(InstanceId home)
+    public void AssertAtHome(InstanceId home)
     {
         Assert.Equal(home, User.Instance);
         var before = _written;
@@ -102,9 +102,9 @@ internal sealed class UserMoveWorld
     /// <summary>Restores the source from a backup that has only the first write. Writing continues from there.</summary>
     public void RestoreSource()
     {
-        Apply(MakeRunning.Decide(MakeRunning.Decision(Records, "stop", "core", 0)));
-        Apply(MakeRunning.Decide(MakeRunning.Decision(Records, "start", "core", 0)));
-        Apply(MakeRunning.Status("id2", Records.Assigned("core", 0), "healthy"));
+        Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(Records, "stop", "core", 0)));
+        Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(Records, "start", "core", 0)));
+        Apply(ComponentCommandBuilder.Status("id2", Records.Assigned("core", 0), "healthy"));
         (_sides[Source].Data, _written) = ([1], 1);
     }
 
@@ -112,7 +112,7 @@ internal sealed class UserMoveWorld
     public void ChangeLeader() => _waited.Clear();
 
     /// <summary>Simulated time since the start.</summary>
-    public TimeSpan Ticked { get; private set; }
+    public TimeSpan Elapsed { get; private set; }
 
     public bool IsFrozen(InstanceId instance) => _sides[instance].IsFrozen;
 
@@ -121,7 +121,7 @@ internal sealed class UserMoveWorld
 
     private void Tick()
     {
-        Ticked += TimeSpan.FromMilliseconds(TickMs);
+        Elapsed += TimeSpan.FromMilliseconds(TickMs);
         if (Records.FindUser("core", "ana") is { } user && _sides[user.Instance] is { Data: { } data, IsFrozen: false })
         {
             data.Add(++_written);
@@ -135,7 +135,7 @@ internal sealed class UserMoveWorld
 
     private void Tick(Job job)
     {
-        if (job.Work is { } work && !Silent.Contains(work.Node) && !_results.ContainsKey(work.Id) && !IsCopying(job, work))
+        if (job.Work is { } work && !Unresponsive.Contains(work.Node) && !_results.ContainsKey(work.Id) && !IsCopying(job, work))
         {
             Do(job, work);
         }
@@ -146,16 +146,16 @@ internal sealed class UserMoveWorld
         {
             State = Records.State,
             Waited = TimeSpan.FromMilliseconds(waited.Ms),
-            NowMs = (long)Ticked.TotalMilliseconds,
-            Hears = node => !Silent.Contains(node),
+            NowMs = (long)Elapsed.TotalMilliseconds,
+            IsResponsive = node => !Unresponsive.Contains(node),
             StandbyOf = _ => Standby,
             HomeOf = (component, key) => Records.FindUser(component, key)?.Instance,
-            ResultOf = given => Silent.Contains(given.Node) ? null : _results.GetValueOrDefault(given.Id),
+            ResultOf = requested => Unresponsive.Contains(requested.Node) ? null : _results.GetValueOrDefault(requested.Id),
         };
         if (JobRules.Next(job, input) is { } change)
         {
             // If the command is rejected, the next tick decides again, as a leader does.
-            Records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.Of(change))));
+            Records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.ToProto(change))));
         }
     }
 
@@ -169,11 +169,11 @@ internal sealed class UserMoveWorld
         }
         else
         {
-            hooks = move.IsLast ? [HookNames.Freeze, HookNames.Export, HookNames.Import, HookNames.Verify] : [HookNames.Export, HookNames.Import];
+            hooks = move.IsFinalPass ? [HookNames.Freeze, HookNames.Export, HookNames.Import, HookNames.Verify] : [HookNames.Export, HookNames.Import];
         }
 
         var side = work.Action == JobWork.UserHook && InstanceId.TryParse(work.Command.Split(' ')[1], out var instance) ? _sides[instance] : null;
-        if (hooks.Contains(Hangs) && !work.Stop)
+        if (hooks.Contains(HangingHook) && !work.Stop)
         {
             return;
         }
@@ -194,11 +194,11 @@ internal sealed class UserMoveWorld
             }
         }
 
-        _results[work.Id] = new WorkResult(work.Id, WorkState.Done, work.Action == JobWork.UserCopy && HasMarks ? $"{_sides[move.To].Data!.Count}" : "");
+        _results[work.Id] = new WorkResult(work.Id, WorkState.Done, work.Action == JobWork.UserCopy && HasCursors ? $"{_sides[move.To].Data!.Count}" : "");
     }
 
     private bool IsCopying(Job job, JobWork work) => work is { Action: JobWork.UserCopy, Stop: false }
-        && (_waited.GetValueOrDefault(job.Id) is var seen && seen.Changed == job.Changed ? seen.Ms : 0) < CopyTakes.TotalMilliseconds;
+        && (_waited.GetValueOrDefault(job.Id) is var waited && waited.Changed == job.Changed ? waited.Ms : 0) < CopyDuration.TotalMilliseconds;
 
     private void Run(string hook, Side? side, UserMove move)
     {
@@ -214,14 +214,14 @@ internal sealed class UserMoveWorld
                 (side!.Data, side.IsFrozen) = (null, false);
                 break;
             case HookNames.Import:
-                var have = move.Mark.Length == 0 ? 0 : int.Parse(move.Mark, System.Globalization.CultureInfo.InvariantCulture);
+                var have = move.Cursor.Length == 0 ? 0 : int.Parse(move.Cursor, System.Globalization.CultureInfo.InvariantCulture);
                 _sides[move.To].Data = [.. (_sides[move.To].Data ?? []).Take(have), .. _sides[move.From].Data!.Skip(have)];
                 _sides[move.To].IsFrozen = true;
                 break;
         }
     }
 
-    private void Commit(JobChange change) => Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(change)));
+    private void Commit(JobChange change) => Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(change)));
 
     private sealed class Side
     {

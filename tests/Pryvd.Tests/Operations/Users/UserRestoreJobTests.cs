@@ -30,18 +30,18 @@ public sealed class UserRestoreJobTests
     {
         var world = new UserRestoreWorld(isKnown);
         world.Until(job => !job.IsOpen);
-        Require(world, JobState.Done, isKnown);
+        AssertOutcome(world, JobState.Done, isKnown);
         Assert.Equal("ana has the data of backup 01234567 in core/0", world.Job.Message);
         Assert.Equal([KeyValuePair.Create(new InstanceId("core", 0), 1L)], world.Records.State.UserCounts);
     }
 
     [Theory]
     [MemberData(nameof(Faults))]
-    public void What_fails_is_taken_back_or_tried_again(string action, bool hasDone, bool isKnown)
+    public void A_failed_step_is_rolled_back_or_retried(string action, bool hasDone, bool isKnown)
     {
         var world = new UserRestoreWorld(isKnown) { Fault = (action, hasDone) };
         world.Until(job => !job.IsOpen);
-        Require(world, action == JobWork.UserHook ? JobState.Done : JobState.Failed, isKnown);
+        AssertOutcome(world, action == JobWork.UserHook ? JobState.Done : JobState.Failed, isKnown);
     }
 
     [Theory]
@@ -54,13 +54,13 @@ public sealed class UserRestoreJobTests
         world.Until(job => job.Step == step && job.Work is not null);
         world.Cancel();
         world.Until(job => !job.IsOpen);
-        Require(world, JobState.Cancelled, isKnown);
+        AssertOutcome(world, JobState.Cancelled, isKnown);
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_backup_that_is_only_tried_changes_nothing(bool isKnown)
+    public void A_test_restore_changes_nothing(bool isKnown)
     {
         var world = new UserRestoreWorld(isKnown, isTest: true);
         world.Until(job => !job.IsOpen);
@@ -69,7 +69,7 @@ public sealed class UserRestoreJobTests
         Assert.Equal(isKnown, world.Records.FindUser("core", "ana") is not null);
     }
 
-    private static void Require(UserRestoreWorld world, JobState state, bool isKnown)
+    private static void AssertOutcome(UserRestoreWorld world, JobState state, bool isKnown)
     {
         Assert.True(world.Job.State == state, world.Job.Message);
         var isRestored = state == JobState.Done;

@@ -18,19 +18,19 @@ internal sealed class UserRestoreWorld
     private const int TickMs = 100;
 
     private readonly Dictionary<string, WorkResult> _results = [];
-    private string? _former;
-    private LogIndex _seen;
+    private string? _previous;
+    private LogIndex _lastChanged;
     private int _waitedMs;
 
     /// <param name="isKnown">Whether the user exists in the cluster and has data.</param>
     /// <param name="isTest">Whether the backup is only verified, not restored.</param>
     public UserRestoreWorld(bool isKnown, bool isTest = false)
     {
-        Records = MakeRunning.Cluster(1).Raised();
+        Records = ComponentCommandBuilder.Cluster(1).WithLatestVersion();
         var hooks = HookNames.All.ToDictionary(hook => hook.Name, hook => new HookSpec(["/bin/hook"], 60_000));
-        Apply(MakeRunning.Put(MakeRunning.Spec("core") with { Hooks = hooks }));
-        Apply(MakeRunning.Decide(MakeRunning.Decision(Records, "place", "core", 0, "n1")));
-        Apply(MakeRunning.Status("id1", Records.Assigned("core", 0), "healthy"));
+        Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core") with { Hooks = hooks }));
+        Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(Records, "place", "core", 0, "n1")));
+        Apply(ComponentCommandBuilder.Status("id1", Records.Assigned("core", 0), "healthy"));
         if (isKnown)
         {
             Apply(Make.Envelope(envelope => envelope.AddUsers = new AddUsers { Component = "core", Users = { new UserRecord { Name = "ana", Home = 0 } } }));
@@ -38,7 +38,7 @@ internal sealed class UserRestoreWorld
         }
 
         var ana = UserName.Parse("ana", out _)!;
-        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(new JobChange(UserRestoreJob.Of(ana, new("core", 0), "0123456789abcdef", !isKnown, isTest), []))));
+        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(UserRestoreJob.Create(ana, new("core", 0), "0123456789abcdef", !isKnown, isTest), []))));
     }
 
     public MemoryRecords Records { get; }
@@ -53,16 +53,16 @@ internal sealed class UserRestoreWorld
     /// <summary>Work that fails once, and whether it takes effect before failing.</summary>
     public (string Action, bool HasDone)? Fault { get; set; }
 
-    public void Until(Func<Job, bool> isSo)
+    public void Until(Func<Job, bool> condition)
     {
-        for (var tick = 0; !isSo(Job); tick++)
+        for (var tick = 0; !condition(Job); tick++)
         {
             Assert.True(tick < 2_000, $"{Job}");
             Tick();
         }
     }
 
-    public void Cancel() => Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(new JobChange(JobRules.Cancel(Job, isNow: false)!, []))));
+    public void Cancel() => Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(JobRules.Cancel(Job, stopNow: false)!, []))));
 
     public void Apply(CommandEnvelope envelope)
     {
@@ -85,19 +85,19 @@ internal sealed class UserRestoreWorld
             _results[work.Id] = new WorkResult(work.Id, fault is null && !work.Stop ? WorkState.Done : WorkState.Failed, fault is null ? "" : "it broke");
         }
 
-        _waitedMs = Job.Changed == _seen ? _waitedMs + TickMs : 0;
-        _seen = Job.Changed;
+        _waitedMs = Job.Changed == _lastChanged ? _waitedMs + TickMs : 0;
+        _lastChanged = Job.Changed;
         var input = new StepInput
         {
             State = Records.State,
             Waited = TimeSpan.FromMilliseconds(_waitedMs),
-            Hears = _ => true,
+            IsResponsive = _ => true,
             HomeOf = (component, key) => Records.FindUser(component, key)?.Instance,
-            ResultOf = given => _results.GetValueOrDefault(given.Id),
+            ResultOf = requested => _results.GetValueOrDefault(requested.Id),
         };
         if (JobRules.Next(Job, input) is { } change)
         {
-            Records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.Of(change))));
+            Records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.ToProto(change))));
         }
     }
 
@@ -106,11 +106,11 @@ internal sealed class UserRestoreWorld
         switch (work.Action)
         {
             case JobWork.UserPut:
-                _former ??= Data;
+                _previous ??= Data;
                 (Data, IsFrozen) = ("old", true);
                 break;
             case JobWork.UserBack:
-                (Data, IsFrozen) = (_former ?? (UserRestoreJob.MayLack(Job) ? null : Data), false);
+                (Data, IsFrozen) = (_previous ?? (UserRestoreJob.MayHaveNoData(Job) ? null : Data), false);
                 break;
             case JobWork.UserHook:
                 Assert.Equal("thaw core/0", work.Command);

@@ -86,7 +86,7 @@ public sealed class ComposeFileTests
     }
 
     [Fact]
-    public void What_has_no_counterpart_is_named_with_its_line_and_what_to_do()
+    public void A_setting_without_an_equivalent_is_reported_with_its_line_and_advice()
     {
         Assert.Equal(
             [
@@ -100,11 +100,11 @@ public sealed class ComposeFileTests
                 "17: labels: pryvd does not use labels",
                 "19: ports: port 5432 of 'db' was closed to other machines in compose, but is open in pryvd",
             ],
-            Import(Wiki).Notes.Select((note, i) => $"{note.Line}: {note.Key}: {note.Advice}"), Begins);
+            Import(Wiki).Notes.Select((note, i) => $"{note.Line}: {note.Key}: {note.Advice}"), IsPrefix);
     }
 
     [Fact]
-    public void What_only_other_services_could_reach_is_named_since_the_network_of_a_node_is_open()
+    public void Internal_ports_are_reported_because_they_become_open_on_the_node()
     {
         var imported = Import("""
             services:
@@ -121,7 +121,7 @@ public sealed class ComposeFileTests
     }
 
     [Fact]
-    public void Names_that_a_program_makes_by_itself_are_said_to_be_missing()
+    public void Host_names_that_a_program_builds_itself_are_reported_as_unresolved()
     {
         var imported = Import("""
             services:
@@ -145,12 +145,12 @@ public sealed class ComposeFileTests
     [InlineData("build: ./app", "docker build -t web ./app && docker save -o web.tar web")]
     [InlineData("build: { context: app, dockerfile: app/Debug, target: run }", "docker build -t web -f app/Debug --target run app && docker save -o web.tar web")]
     [InlineData("tty: true", "has no image")]
-    public void Without_an_image_it_is_said_how_to_make_one(string settings, string said)
+    public void A_service_without_an_image_gets_advice_on_building_one(string settings, string text)
     {
         var imported = Import($"services: {{ web: {{ {settings} }} }}");
 
         Assert.StartsWith("component: web\nimage: ./web.tar\n", imported.Components[0].Yaml, StringComparison.Ordinal);
-        Assert.Contains(imported.Notes, note => note.Advice.Contains(said, StringComparison.Ordinal));
+        Assert.Contains(imported.Notes, note => note.Advice.Contains(text, StringComparison.Ordinal));
     }
 
     [Theory]
@@ -185,7 +185,7 @@ public sealed class ComposeFileTests
     [InlineData("stop_signal: INT\nuser: '1000:1000'", "stop:\n  signal: SIGINT\nuser: \"1000:1000\"\n")]
     [InlineData("logging: { driver: json-file, options: { max-size: 10m, max-file: '3' } }", "logs:\n  file_size: 10MiB\n  files: 3\n")]
     [InlineData("deploy: { placement: { constraints: [node.labels.disk == ssd, node.hostname!=n1] } }", "constraints:\n  - tag: disk\n    is: ssd\n  - tag: node\n    not: n1\n")]
-    public void A_setting_becomes_what_it_means(string settings, string written)
+    public void A_setting_is_converted_to_its_equivalent(string settings, string written)
     {
         var imported = Import(Service(settings));
         var yaml = Assert.Single(imported.Components).Yaml;
@@ -220,8 +220,8 @@ public sealed class ComposeFileTests
     [InlineData("healthcheck: { interval: 5s }", "healthcheck", "defined in the image")]
     [InlineData("imagee: x", "imagee", "check the spelling")]
     [InlineData("deploy: { update_config: { order: start-first } }", "update_config", "one at a time")]
-    public void Somebody_who_must_decide_is_told(string settings, string key, string said) =>
-        Assert.Contains(Import(Service(settings)).Notes, note => note.Key == key && note.Advice.Contains(said, StringComparison.Ordinal) && note.Line >= 2);
+    public void A_setting_that_needs_a_decision_gets_a_note(string settings, string key, string text) =>
+        Assert.Contains(Import(Service(settings)).Notes, note => note.Key == key && note.Advice.Contains(text, StringComparison.Ordinal) && note.Line >= 2);
 
     [Fact]
     public void Every_key_of_the_compose_specification_is_known()
@@ -241,7 +241,7 @@ public sealed class ComposeFileTests
     [InlineData("run job\n    depends_on: [other]", "run: once  #")]
     [InlineData("serve\n    ports: ['80']", "")]
     [InlineData("serve\n    healthcheck: { test: a }", "")]
-    public void What_compose_runs_once_is_not_run_again(string settings, string written)
+    public void A_service_that_compose_runs_once_becomes_run_once(string settings, string written)
     {
         var yaml = Import($"services:\n  web:\n    image: x\n    command: {settings}\n  other: {{ image: x, restart: always }}\n").Components.Single(component => component.Name == "web").Yaml;
 
@@ -257,12 +257,12 @@ public sealed class ComposeFileTests
     [InlineData("networks: [inside, outside]", null)]
     [InlineData("network_mode: host", null)]
     [InlineData("tty: true", null)]
-    public void What_was_kept_from_the_network_does_not_run_with_it(string settings, string? said)
+    public void A_service_with_an_isolated_network_is_not_started(string settings, string? text)
     {
         var imported = Import($"networks: {{ inside: {{ internal: true }}, outside: }}\n{Service(settings)}");
 
-        Assert.Equal(said is not null, imported.Components[0].Yaml.Contains("\ncount: 0  # ", StringComparison.Ordinal));
-        Assert.Equal(said is not null, imported.Notes.Any(note => note.Key == "web" && note.Advice.Contains(said ?? "is not started", StringComparison.Ordinal)));
+        Assert.Equal(text is not null, imported.Components[0].Yaml.Contains("\ncount: 0  # ", StringComparison.Ordinal));
+        Assert.Equal(text is not null, imported.Notes.Any(note => note.Key == "web" && note.Advice.Contains(text ?? "is not started", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -278,7 +278,7 @@ public sealed class ComposeFileTests
     [InlineData("traefik.http.routers.a.rule=Host(`a.example`);traefik.http.routers.b.rule=Host(`a.example`);traefik.http.routers.b.middlewares=auth", "")]
     [InlineData("traefik.http.routers.a.rule=Host(`a.example`);traefik.http.routers.a.entrypoints=vpn", "")]
     [InlineData("traefik.http.routers.a.rule=Host(`a.example`);traefik.http.routers.a.entrypoints=web,websecure", "a.example")]
-    public void A_route_leads_nobody_where_the_proxy_did_not(string labels, string hosts)
+    public void A_route_exposes_nothing_that_the_proxy_did_not(string labels, string hosts)
     {
         var imported = Import(Service($"ports: ['80']\nlabels:\n{string.Concat(labels.Split(';').Select(label => $"  - {label}\n"))}"));
         var routes = imported.Components[0].Yaml.Split("routes:\n") is [_, var below, ..] ? below.Split('\n').TakeWhile(line => line.StartsWith("  ", StringComparison.Ordinal)).Select(line => line.Trim().Split(':')[0]) : [];
@@ -288,7 +288,7 @@ public sealed class ComposeFileTests
     }
 
     [Fact]
-    public void A_proxy_that_serves_only_what_asks_for_it_serves_nothing_else()
+    public void With_an_opt_in_proxy_only_enabled_services_get_routes()
     {
         const string proxy = "  proxy: { image: traefik, command: --providers.docker.exposedByDefault=false }\n";
         const string labels = "ports: ['80']\nlabels: ['traefik.http.routers.a.rule=Host(`a.example`)'";
@@ -305,21 +305,21 @@ public sealed class ComposeFileTests
     [InlineData("services:\n\tweb:\n", 2, "found a tab")]
     [InlineData("services:\n  web:\n", 2, "has no settings")]
     [InlineData("services:\n  a: { image: x }\n  ../b: { image: x }\n", 3, "not a valid component name")]
-    public void What_is_no_compose_file_is_refused_with_the_reason(string yaml, int line, string said)
+    public void An_invalid_compose_file_is_refused_with_the_reason(string yaml, int line, string text)
     {
         var imported = Import(yaml);
 
         Assert.Empty(imported.Components);
         Assert.Equal(line, imported.Fault!.Line);
-        Assert.Contains(said, imported.Fault.Message, StringComparison.Ordinal);
+        Assert.Contains(text, imported.Fault.Message, StringComparison.Ordinal);
     }
 
     // Adds 'restart: always' by default, because a service without it may become run-once, which is tested separately.
     private static string Service(string settings) => $"services:\n  web:\n    image: x\n    {(settings.Contains("restart", StringComparison.Ordinal) ? "" : "restart: always\n    ")}{settings.Replace("\n", "\n    ", StringComparison.Ordinal)}\n";
 
-    private static bool Begins(string expected, string said) => said.StartsWith(expected, StringComparison.Ordinal);
+    private static bool IsPrefix(string expected, string text) => text.StartsWith(expected, StringComparison.Ordinal);
 
-    private static ImportedComponents Import(string yaml) => ComposeFile.Import("compose.yaml", yaml, new ComposeSurroundings(
+    private static ImportedComponents Import(string yaml) => ComposeFile.Import("compose.yaml", yaml, new ComposeEnvironment(
         name => name == "SHELL_VAR" ? "of the shell" : null,
         file => file switch { ".env" => "DB_PASSWORD=geheim\n", "a.env" => "ONE=1\nTWO=2\n", "secret.env" => "# keys\nAPI_KEY=#1\nSTORE=s3://me:geheim@store.example/x\n", _ => null },
         file => file switch { "./Webfile" => true, "./www.example" => false, _ => null }));

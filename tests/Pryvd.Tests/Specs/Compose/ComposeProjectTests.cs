@@ -100,7 +100,7 @@ public sealed class ComposeProjectTests
     }
 
     [Fact]
-    public void Whoever_copies_the_data_learns_which_volume_becomes_which_folder()
+    public void The_import_lists_which_volume_becomes_which_folder()
     {
         var folders = Import(Wiki).Folders.Select(folder => $"{folder.Part} {folder.Source}{(folder.IsPath ? " (path)" : "")} {folder.Target} -> {folder.Home}");
 
@@ -110,7 +110,7 @@ public sealed class ComposeProjectTests
     }
 
     [Fact]
-    public void Whoever_takes_a_project_over_needs_to_be_told_neither_of_its_data_nor_of_its_secrets()
+    public void A_take_over_needs_no_notes_about_data_or_secrets()
     {
         var project = Import(Service("environment: [DB_PASSWORD]\nvolumes: ['./full:/data', './conf:/etc/web']"), isTakenOver: true);
 
@@ -122,7 +122,7 @@ public sealed class ComposeProjectTests
     [InlineData("name: wiki", "wiki")]
     [InlineData("name: ${SHELL_VAR}", "shell")]
     [InlineData("version: '3'", "mywiki")]
-    public void It_is_called_as_compose_calls_it(string line, string name) => Assert.Equal(name, Import($"{line}\nservices: {{ a: {{ image: x }} }}").Name);
+    public void The_component_gets_the_compose_project_name(string line, string name) => Assert.Equal(name, Import($"{line}\nservices: {{ a: {{ image: x }} }}").Name);
 
     [Theory]
     [InlineData("ports: ['3000', '8000-8001:80-81']", "ports:\n  web-3000: { part: web, port: 3000 }\n  web-80: { part: web, port: 80, node: 8000 }\n  web-81: { part: web, port: 81, node: 8001 }\n")]
@@ -175,7 +175,7 @@ public sealed class ComposeProjectTests
     [InlineData("x-pryvd: { files: [{ path: a.txt, template: { file: a.liquid } }] }", "files:\n  - path: a.txt\n    template:\n      file: a.liquid\n")]
     [InlineData("scale: 3", "count: 3\n")]
     [InlineData("deploy: { replicas: 2 }", "count: 2\n")]
-    public void What_works_as_written_gives_no_note(string settings, string written)
+    public void A_fully_supported_setting_gets_no_note(string settings, string written)
     {
         var project = Import(Service(settings));
         var (above, part) = (project.Yaml.Split("parts:\n")[0], project.Yaml.Split("  web:\n    image: x\n")[1].Split("  other:\n")[0]);
@@ -203,12 +203,12 @@ public sealed class ComposeProjectTests
     [InlineData("imagee: x", "imagee", "check the spelling")]
     [InlineData("command: a $GONE", "GONE", "pryvd var set --scope component/mywiki GONE=VALUE")]
     [InlineData("volumes: ['${GONE}:/films:rslave']", "GONE", "has no value and is left empty")]
-    public void What_really_differs_is_said(string settings, string key, string said) =>
-        Assert.Contains(Import(Service(settings)).Notes, note => note.Key == key && note.Advice.Contains(said, StringComparison.Ordinal));
+    public void A_real_difference_gets_a_note(string settings, string key, string expected) =>
+        Assert.Contains(Import(Service(settings)).Notes, note => note.Key == key && note.Advice.Contains(expected, StringComparison.Ordinal));
 
     /// <summary>Many variables are optional, and an instance would wait for any cluster variable that is not set.</summary>
     [Fact]
-    public void What_runs_next_has_no_value_where_compose_has_none_and_waits_only_for_what_must_have_one()
+    public void When_applied_unset_variables_are_empty_and_only_required_ones_become_cluster_variables()
     {
         var project = Import(Service("environment: ['A=${GONE}', 'B=x${GONE_TOKEN}', 'C=${NEEDED:?why}']"), isApplied: true);
 
@@ -217,7 +217,7 @@ public sealed class ComposeProjectTests
     }
 
     [Fact]
-    public void Keys_of_a_component_stand_beside_those_of_compose()
+    public void Component_keys_can_be_added_with_x_pryvd()
     {
         var project = Import("""
             x-pryvd: { constraints: [{ tag: disk, is: [ssd] }], ports: { inner: { part: web, port: 81 } } }
@@ -256,7 +256,7 @@ public sealed class ComposeProjectTests
     }
 
     [Fact]
-    public void A_folder_that_cannot_come_along_as_files_is_kept_in_the_home()
+    public void A_folder_that_cannot_be_embedded_as_files_is_kept_in_the_home()
     {
         var project = Import(Service("volumes: ['./full:/full:ro']"));
 
@@ -296,7 +296,7 @@ public sealed class ComposeProjectTests
     }
 
     [Fact]
-    public void A_service_has_what_it_extends()
+    public void A_service_inherits_from_the_service_that_it_extends()
     {
         var parts = Specs(Import("""
             services:
@@ -312,7 +312,7 @@ public sealed class ComposeProjectTests
 
     /// <summary>The program may have changed the files since they were copied.</summary>
     [Fact]
-    public void What_was_taken_over_stays_when_the_same_project_is_applied()
+    public void Data_from_a_take_over_is_kept_when_the_same_project_is_applied()
     {
         var yaml = Service("volumes: ['./conf:/etc/web', './state.conf:/var/state.conf', './full:/data']");
         var taken = Import(yaml, isTakenOver: true);
@@ -341,13 +341,13 @@ public sealed class ComposeProjectTests
 
     private static ComponentSpec Specs(ImportedProject project)
     {
-        var image = new ArtifactFacts(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
+        var image = new ArtifactInfo(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
         var (specs, faults) = SpecFiles.Read([new SpecFile("", project.Yaml, SpecFiles.Contents(project.Yaml).ToDictionary(content => content.Name, _ => image)) { Templates = SpecFiles.TemplatePaths(project.Yaml).ToDictionary(path => path, _ => "text\n") }]);
         Assert.Empty(faults);
         return Assert.Single(specs);
     }
 
-    private static ImportedProject Import(string yaml, string profiles = "", bool isTakenOver = false, bool isApplied = false, IReadOnlyList<ComponentSpec>? versions = null) => ComposeProject.Import("compose.yaml", yaml, new ComposeSurroundings(
+    private static ImportedProject Import(string yaml, string profiles = "", bool isTakenOver = false, bool isApplied = false, IReadOnlyList<ComponentSpec>? versions = null) => ComposeProject.Import("compose.yaml", yaml, new ComposeEnvironment(
         name => name switch { "HOME" => "/home/ana", "SHELL_VAR" => "Shell!", "COMPOSE_PROFILES" => profiles, _ => null },
         file => file switch { ".env" => "DB_PASSWORD=geheim\n", "common.yaml" => "services: { far: { command: far }, near: { extends: far } }", "./key.txt" => "geheim", "./full/a" or "./gone.conf" => null, _ => "text\n" },
         file => file switch { "./conf" or "./full" => false, _ => file.EndsWith(".conf", StringComparison.Ordinal) ? true : (bool?)null })

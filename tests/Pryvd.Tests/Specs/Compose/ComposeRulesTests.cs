@@ -11,7 +11,7 @@ namespace Pryvd.Tests.Specs.Compose;
 public sealed class ComposeRulesTests
 {
     private const int Projects = 400;
-    private const int Judged = 25;
+    private const int ProjectsComparedWithCompose = 25;
 
     [Fact]
     public void Any_project_is_imported_as_the_specification_reads_it()
@@ -19,7 +19,7 @@ public sealed class ComposeRulesTests
         for (var seed = 0; seed < Projects; seed++)
         {
             var project = new RandomProject(seed);
-            var imported = ComposeProject.Import("compose.yaml", project.Files["compose.yaml"], project.Around);
+            var imported = ComposeProject.Import("compose.yaml", project.Files["compose.yaml"], project.Surroundings);
             var why = $"seed {seed}\n{string.Concat(project.Files.Select(file => $"--- {file.Key}\n{file.Value}"))}\n===\n{imported.Fault}{imported.Yaml}\n{string.Join('\n', imported.Notes)}";
             var spec = Spec(imported, why);
 
@@ -27,11 +27,11 @@ public sealed class ComposeRulesTests
             foreach (var part in spec.Parts)
             {
                 Assert.True(Lines(project.EnvironmentOf(part.Name)) == Lines(part.Environment.Select(item => KeyValuePair.Create(item.Key, Filled(item.Value)))), $"{part.Name}: {Lines(project.EnvironmentOf(part.Name))}\n{why}");
-                Assert.True(project.Of(part.Name, "command").SequenceEqual(part.Command.Select(Filled)), $"{part.Name}: command\n{why}");
-                Assert.True(project.Of(part.Name, "ports").Order(StringComparer.Ordinal).SequenceEqual(spec.Ports.Where(port => port.Part == part.Name).Select(Written).Order(StringComparer.Ordinal)), $"{part.Name}: ports\n{why}");
+                Assert.True(project.ValuesOf(part.Name, "command").SequenceEqual(part.Command.Select(Filled)), $"{part.Name}: command\n{why}");
+                Assert.True(project.ValuesOf(part.Name, "ports").Order(StringComparer.Ordinal).SequenceEqual(spec.Ports.Where(port => port.Part == part.Name).Select(FormatPort).Order(StringComparer.Ordinal)), $"{part.Name}: ports\n{why}");
             }
 
-            RequireOneTree(project, spec, why);
+            AssertSameNesting(project, spec, why);
         }
     }
 
@@ -39,8 +39,8 @@ public sealed class ComposeRulesTests
     [JudgedFact]
     public void Docker_compose_reads_the_same()
     {
-        var judge = Judge()!;
-        for (var seed = 0; seed < Judged; seed++)
+        var compose = FindDockerCompose()!;
+        for (var seed = 0; seed < ProjectsComparedWithCompose; seed++)
         {
             using var folder = new TemporaryFolder();
             var project = new RandomProject(seed);
@@ -50,15 +50,15 @@ public sealed class ComposeRulesTests
                 File.WriteAllText(folder.In(name), text);
             }
 
-            var services = JsonDocument.Parse(Run(judge, folder.In("."), "config", "--format", "json")).RootElement.GetProperty("services");
+            var services = JsonDocument.Parse(Run(compose, folder.In("."), "config", "--format", "json")).RootElement.GetProperty("services");
             foreach (var name in project.Services)
             {
                 var service = services.GetProperty(name);
                 var why = $"seed {seed}, {name}: {service}\n{string.Concat(project.Files.Select(file => $"--- {file.Key}\n{file.Value}"))}";
-                var environment = service.TryGetProperty("environment", out var said) ? said.EnumerateObject().ToDictionary(item => item.Name, item => Plain(item.Value)) : [];
+                var environment = service.TryGetProperty("environment", out var variables) ? variables.EnumerateObject().ToDictionary(item => item.Name, item => Unescape(item.Value)) : [];
                 Assert.True(Lines(project.EnvironmentOf(name)) == Lines(environment), $"{Lines(project.EnvironmentOf(name))}\n{why}");
-                Assert.True(project.Of(name, "command").SequenceEqual(Items(service, "command").Select(Plain)), why);
-                Assert.True(project.Of(name, "ports").Order(StringComparer.Ordinal).SequenceEqual(Items(service, "ports").Select(Port).Order(StringComparer.Ordinal)), why);
+                Assert.True(project.ValuesOf(name, "command").SequenceEqual(Items(service, "command").Select(Unescape)), why);
+                Assert.True(project.ValuesOf(name, "ports").Order(StringComparer.Ordinal).SequenceEqual(Items(service, "ports").Select(Port).Order(StringComparer.Ordinal)), why);
                 var root = Path.GetFullPath(folder.In("."));
                 var volumes = Items(service, "volumes").ToDictionary(item => item.GetProperty("target").GetString()!, item => Path.TrimEndingDirectorySeparator(item.GetProperty("source").GetString()!.Replace(Path.TrimEndingDirectorySeparator(root), ".", StringComparison.Ordinal)));
                 Assert.True(Lines(project.VolumesOf(name)) == Lines(volumes), $"{Lines(project.VolumesOf(name))}\n{Lines(volumes)}\n{why}");
@@ -67,7 +67,7 @@ public sealed class ComposeRulesTests
     }
 
     /// <summary>Asserts that two mounts share files if and only if they do in compose.</summary>
-    private static void RequireOneTree(RandomProject project, ComponentSpec spec, string why)
+    private static void AssertSameNesting(RandomProject project, ComponentSpec spec, string why)
     {
         var mounts = spec.Parts.SelectMany(part => project.VolumesOf(part.Name).GroupBy(volume => volume.Value).Select(same => same.First()).Where(volume => part.Folders.ContainsKey(volume.Key))
             .Select(volume => (Source: volume.Value, Home: part.Folders[volume.Key], Where: $"{part.Name}:{volume.Key}"))).ToList();
@@ -75,16 +75,16 @@ public sealed class ComposeRulesTests
         {
             foreach (var other in mounts)
             {
-                Assert.True(Below(one.Source, other.Source) == Below(one.Home, other.Home), $"{one} {other}\n{why}");
+                Assert.True(RelativePath(one.Source, other.Source) == RelativePath(one.Home, other.Home), $"{one} {other}\n{why}");
             }
         }
     }
 
     /// <summary>Returns the text as the program would receive it.</summary>
-    private static string Filled(string text) => Placeholders.Fill(text, name => $"({name})");
+    private static string Filled(string text) => Placeholders.Expand(text, name => $"({name})");
 
     /// <summary>Returns the rest of the path below the folder, or null if the path is not inside the folder.</summary>
-    private static string? Below(string path, string folder)
+    private static string? RelativePath(string path, string folder)
     {
         if (path == folder)
         {
@@ -94,7 +94,7 @@ public sealed class ComposeRulesTests
         return path.StartsWith(folder + "/", StringComparison.Ordinal) ? path[folder.Length..] : null;
     }
 
-    private static string Written(PortSpec port)
+    private static string FormatPort(PortSpec port)
     {
         var address = port.IsLocal ? "127.0.0.1" : port.Address;
         return $"{(address.Length > 0 ? $"{address}:" : "")}{port.Fixed}:{port.Inside}{(port.Protocol == PortProtocol.Udp ? "/udp" : "")}";
@@ -111,23 +111,23 @@ public sealed class ComposeRulesTests
     private static IEnumerable<JsonElement> Items(JsonElement service, string key) => service.TryGetProperty(key, out var list) && list.ValueKind == JsonValueKind.Array ? list.EnumerateArray() : [];
 
     /// <summary>'docker compose config' prints a valid compose file, so each dollar sign in it is doubled.</summary>
-    private static string Plain(JsonElement text) => text.GetString()!.Replace("$$", "$", StringComparison.Ordinal);
+    private static string Unescape(JsonElement text) => text.GetString()!.Replace("$$", "$", StringComparison.Ordinal);
 
     private static ComponentSpec Spec(ImportedProject project, string why)
     {
-        var image = new ArtifactFacts(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
+        var image = new ArtifactInfo(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
         var (specs, faults) = SpecFiles.Read([new SpecFile("", project.Yaml, SpecFiles.Contents(project.Yaml).ToDictionary(content => content.Name, _ => image))]);
         Assert.True(faults.Count == 0, $"{string.Join('\n', faults)}\n{why}");
         return Assert.Single(specs);
     }
 
     /// <summary>Returns the path of docker compose 2, or null if it is not installed.</summary>
-    internal static string? Judge() => new[] { "/usr/libexec/docker/cli-plugins/docker-compose", "/usr/lib/docker/cli-plugins/docker-compose", "/usr/bin/docker-compose", Environment.GetEnvironmentVariable("DOCKER_COMPOSE") }
+    internal static string? FindDockerCompose() => new[] { "/usr/libexec/docker/cli-plugins/docker-compose", "/usr/lib/docker/cli-plugins/docker-compose", "/usr/bin/docker-compose", Environment.GetEnvironmentVariable("DOCKER_COMPOSE") }
         .OfType<string>().FirstOrDefault(path => File.Exists(path) && Run(path, "/", "version", "--short") is ['2' or '3' or '5', ..]);
 
-    private static string Run(string program, string folder, params string[] arguments)
+    private static string Run(string executable, string folder, params string[] arguments)
     {
-        var start = new ProcessStartInfo(program, arguments) { WorkingDirectory = folder, RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(executable, arguments) { WorkingDirectory = folder, RedirectStandardOutput = true, RedirectStandardError = true };
         start.Environment.Clear();
         start.Environment["HOME"] = folder;
         using var process = Process.Start(start)!;
@@ -139,7 +139,7 @@ public sealed class ComposeRulesTests
 }
 
 /// <summary>Marks a test that runs docker compose 2. The test is skipped if that is not installed.</summary>
-public sealed class JudgedFactAttribute : FactAttribute
+public sealed class DockerComposeFactAttribute : FactAttribute
 {
-    public JudgedFactAttribute() => Skip = ComposeRulesTests.Judge() is null ? "docker compose 2 is not installed" : null;
+    public DockerComposeFactAttribute() => Skip = ComposeRulesTests.FindDockerCompose() is null ? "docker compose 2 is not installed" : null;
 }

@@ -21,10 +21,10 @@ public sealed class ComposeTextTests
     [InlineData("$$NAME $${NAME} $$$$", "$NAME ${NAME} $$")]
     [InlineData("$ 5$ $(x) ${ ${} ${a b}", "$ 5$ $(x) ${ ${} ${a b}")]
     public void Variables_are_filled_as_compose_does(string text, string filled) =>
-        Assert.Equal(filled, new Interpolation(name => name switch { "NAME" => "value", "EMPTY" => "", _ => null }, name => $"<{name}>", new Growth()).Fill(text));
+        Assert.Equal(filled, new Interpolation(name => name switch { "NAME" => "value", "EMPTY" => "", _ => null }, name => $"<{name}>", new ExpansionBudget()).Fill(text));
 
     [Fact]
-    public void A_file_of_variables_is_read_as_compose_reads_it()
+    public void An_env_file_is_read_as_compose_reads_it()
     {
         const string text = """
             # comment
@@ -54,7 +54,7 @@ public sealed class ComposeTextTests
     }
 
     [Fact]
-    public void A_raw_file_of_variables_has_values_as_they_stand() => Assert.Equal(
+    public void A_raw_env_file_keeps_its_values_verbatim() => Assert.Equal(
         [("A", " '$B' # c", 2), ("B", null, 3)],
         EnvFile.ReadRaw("# comment\r\n  A= '$B' # c\r\nB\r\n").Select(variable => (variable.Name, variable.Value, variable.Line)));
 
@@ -69,7 +69,7 @@ public sealed class ComposeTextTests
     [InlineData("PUBLIC_KEY", false)]
     [InlineData("PWD", false)]
     [InlineData("MONKEY", false)]
-    public void A_secret_is_known_by_its_name(string name, bool isSecret) => Assert.Equal(isSecret, Pryvd.Model.SecretNames.Has(name));
+    public void A_secret_is_known_by_its_name(string name, bool isSecret) => Assert.Equal(isSecret, Pryvd.Model.SecretNames.LooksSecret(name));
 
     [Theory]
     [InlineData("a  b\n c", "a|b|c")]
@@ -78,10 +78,10 @@ public sealed class ComposeTextTests
     [InlineData("run 'a && b' c 2>&1", "run|a && b|c")]
     [InlineData("a\\ b'c'\"d\" ''", "a bcd|")]
     [InlineData("", "")]
-    public void A_command_line_is_split_as_compose_does(string line, string words) => Assert.Equal(words, string.Join('|', ShellWords.Split(line)!.Words));
+    public void A_command_line_is_split_as_compose_does(string line, string arguments) => Assert.Equal(arguments, string.Join('|', SplitCommand.Split(line)!.Arguments));
 
     [Fact]
-    public void A_quote_that_is_not_closed_is_no_command_line() => Assert.Null(ShellWords.Split("a 'b"));
+    public void A_command_line_with_an_unclosed_quote_is_invalid() => Assert.Null(SplitCommand.Split("a 'b"));
 
     [Theory]
     [InlineData("1m30s", "90s")]
@@ -92,7 +92,7 @@ public sealed class ComposeTextTests
     [InlineData("0s", "0s")]
     [InlineData("soon", null)]
     [InlineData("", null)]
-    public void Times_get_one_unit(string text, string? written) => Assert.Equal(written, Amounts.Time(text));
+    public void Durations_get_one_unit(string text, string? written) => Assert.Equal(written, ComposeUnits.Time(text));
 
     [Theory]
     [InlineData("512m", "512MiB")]
@@ -104,7 +104,7 @@ public sealed class ComposeTextTests
     [InlineData("5000000001", "4769MiB")]
     [InlineData("999999999999999t", "4398046511104MiB")]
     [InlineData("much", null)]
-    public void Sizes_keep_their_meaning(string text, string? written) => Assert.Equal(written, Amounts.Size(text));
+    public void Sizes_keep_their_meaning(string text, string? written) => Assert.Equal(written, ComposeUnits.Size(text));
 
     [Theory]
     [InlineData("0.50", "0.5")]
@@ -112,7 +112,7 @@ public sealed class ComposeTextTests
     [InlineData("2", "2")]
     [InlineData("0.0001", "0.001")]
     [InlineData("-1", null)]
-    public void Cores_have_at_most_three_digits(string text, string? written) => Assert.Equal(written, Amounts.Cpu(text));
+    public void Cores_have_at_most_three_digits(string text, string? written) => Assert.Equal(written, ComposeUnits.Cpu(text));
 
     [Theory]
     [InlineData("DB_HOST", "db", "db")]
@@ -132,17 +132,17 @@ public sealed class ComposeTextTests
     [InlineData("", "/srv/db:5432", "")]
     [InlineData("TIME", "12:30", "")]
     public void Hosts_are_found_where_a_setting_names_one(string setting, string value, string hosts) =>
-        Assert.Equal(hosts, string.Join(' ', HostReferences.In(setting, value).Select(found => found.Port is { } port ? $"{found.Host}:{port}" : found.Host)));
+        Assert.Equal(hosts, string.Join(' ', HostReferences.Find(setting, value).Select(found => found.Port is { } port ? $"{found.Host}:{port}" : found.Host)));
 
     [Fact]
-    public void Any_text_stays_itself_behind_an_escape() =>
-        Prop.ForAll(Texts("${}Xa"), text => Assert.Equal(text, Placeholders.Fill(Placeholders.Escape(text), _ => "filled"))).QuickCheckThrowOnFailure();
+    public void Any_escaped_text_expands_to_itself() =>
+        Prop.ForAll(StringsOf("${}Xa"), text => Assert.Equal(text, Placeholders.Expand(Placeholders.Escape(text), _ => "filled"))).QuickCheckThrowOnFailure();
 
     [Fact]
     public void Any_text_is_read_as_it_was_written() =>
-        Prop.ForAll(Texts("a1 \n\t\r:#-'\"\\{}[]|>&*!%@`,?~=.\u00a0\u2028é\u0001"), text =>
+        Prop.ForAll(StringsOf("a1 \n\t\r:#-'\"\\{}[]|>&*!%@`,?~=.\u00a0\u2028é\u0001"), text =>
         {
-            var component = new ComponentText();
+            var component = new ComponentFileWriter();
             component.Group("map", () => component.Add(text.Length > 0 ? text : "x", text, "comment"));
             component.Add("list", [text, "x"], text);
             var (documents, fault) = YamlTreeReader.Read("", component.ToString());
@@ -153,5 +153,5 @@ public sealed class ComposeTextTests
             Assert.Equal([text, "x"], ((YamlList)map.Find("list")!).Items.Select(item => ((YamlText)item).Value));
         }).QuickCheckThrowOnFailure();
 
-    private static Arbitrary<string> Texts(string characters) => Gen.Elements(characters.ToCharArray()).ListOf().Select(list => string.Concat(list)).ToArbitrary();
+    private static Arbitrary<string> StringsOf(string characters) => Gen.Elements(characters.ToCharArray()).ListOf().Select(list => string.Concat(list)).ToArbitrary();
 }

@@ -26,7 +26,7 @@ public sealed class ProjectFoldersTests
     [InlineData("web data:/code, db db:/db", "web .:/code, db ./data/db:/db", "data db")]
     [InlineData("db pg:/var/lib/postgresql/data", "db ./data/pg:/var/lib/postgresql", "pg")]
     [InlineData("films films:/films", "films /srv/films:/films, web /srv/films:/www", "films films")]
-    public void Names_of_former_releases_stay(string before, string now, string names) => Assert.Equal(names, Names(now, [.. before.Split("; ").AsEnumerable().Reverse().Select(version => Spec(version, isNamed: true))]));
+    public void Folder_names_from_earlier_releases_are_kept(string before, string now, string names) => Assert.Equal(names, Names(now, [.. before.Split("; ").AsEnumerable().Reverse().Select(version => Spec(version, isNamed: true))]));
 
     private static string Names(string services, IReadOnlyList<ComponentSpec> versions) => string.Join(' ', Import(services, versions).Folders.Select(folder => folder.Home));
 
@@ -35,15 +35,15 @@ public sealed class ProjectFoldersTests
     private static ComponentSpec Spec(string services, bool isNamed = false)
     {
         var yaml = isNamed ? $"component: x\nhome: move\nparts:\n{string.Concat(Each(services).Select(service => $"  {service.Key}: {{ image: x, data: {{ {string.Join(", ", service.Select(volume => volume.Replace(":", ": ", StringComparison.Ordinal)))} }} }}\n"))}" : Import(services, []).Yaml;
-        var image = new ArtifactFacts(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
-        var (specs, faults) = SpecFiles.Read([new SpecFile("", yaml, new Dictionary<string, ArtifactFacts> { ["x"] = image })]);
+        var image = new ArtifactInfo(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
+        var (specs, faults) = SpecFiles.Read([new SpecFile("", yaml, new Dictionary<string, ArtifactInfo> { ["x"] = image })]);
         Assert.Empty(faults);
         return Assert.Single(specs);
     }
 
     private static ImportedProject Import(string services, IReadOnlyList<ComponentSpec> versions) => ComposeProject.Import(
         "compose.yaml", $"services:\n{string.Concat(Each(services).Select(service => $"  {service.Key}: {{ image: x, volumes: [{string.Join(", ", service.Select(volume => $"'{volume}'"))}] }}\n"))}",
-        new ComposeSurroundings(_ => null, _ => null, _ => false) { Folder = "/srv/x", Versions = versions });
+        new ComposeEnvironment(_ => null, _ => null, _ => false) { Folder = "/srv/x", Versions = versions });
 
     private static IEnumerable<IGrouping<string, string>> Each(string services) => services.Split(", ").Select(service => service.Split(' ')).GroupBy(service => service[0], service => service[1]);
 }

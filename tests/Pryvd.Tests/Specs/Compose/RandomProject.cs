@@ -11,7 +11,7 @@ namespace Pryvd.Tests.Specs.Compose;
 internal sealed class RandomProject
 {
     private const string Main = "compose.yaml";
-    private const string Change = "compose.override.yaml";
+    private const string OverrideFile = "compose.override.yaml";
     private const string Common = "common/base.yaml";
     private const string Inner = "inner/compose.yaml";
     private const string Override = "!override";
@@ -21,8 +21,8 @@ internal sealed class RandomProject
     private static readonly string[] Sources = ["./x", "./x/", "./y/../x", "./x/sub", "./x/sub/deep", "/srv/z", "/srv/z/in", "data", "files"];
 
     private readonly Random _random;
-    private readonly Dictionary<string, List<Said>> _layers = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, List<string>> _texts = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, List<Layer>> _layers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, List<string>> _serviceYaml = new(StringComparer.Ordinal);
     private int _port = 1_000;
 
     public RandomProject(int seed)
@@ -35,22 +35,22 @@ internal sealed class RandomProject
         Files["common/a.env"] = "C=common\n";
         foreach (var name in new[] { "one", "two", "three" })
         {
-            var extended = Is(3) ? Common : "";
+            var extended = OneIn(3) ? Common : "";
             if (extended.Length > 0)
             {
-                Say(name, $"{name}-base", extended, "common", []);
+                AddLayer(name, $"{name}-base", extended, "common", []);
             }
 
-            Say(name, name, Main, "", extended.Length > 0 ? [$"    extends: {{ file: ./{Common}, service: {name}-base }}"] : []);
+            AddLayer(name, name, Main, "", extended.Length > 0 ? [$"    extends: {{ file: ./{Common}, service: {name}-base }}"] : []);
         }
 
-        Say("inner", "inner", Inner, "inner", []);
-        foreach (var name in _layers.Keys.Where(_ => Is(2)).ToList())
+        AddLayer("inner", "inner", Inner, "inner", []);
+        foreach (var name in _layers.Keys.Where(_ => OneIn(2)).ToList())
         {
-            Say(name, name, Change, "", []);
+            AddLayer(name, name, OverrideFile, "", []);
         }
 
-        foreach (var (file, services) in _texts)
+        foreach (var (file, services) in _serviceYaml)
         {
             Files[file] = (file == Main ? $"include: [{Inner}]\n" : "") + $"services:\n{string.Concat(services)}" + (file == Main ? "volumes: { data: , files: }\n" : "");
         }
@@ -65,22 +65,22 @@ internal sealed class RandomProject
     public IEnumerable<string> Services => _layers.Keys;
 
     /// <summary>Returns the merged values of a service's key, each in its short syntax.</summary>
-    public IReadOnlyList<string> Of(string service, string key)
+    public IReadOnlyList<string> ValuesOf(string service, string key)
     {
         var items = new List<string>();
-        foreach (var said in _layers[service].Where(said => said.Key == key))
+        foreach (var layer in _layers[service].Where(layer => layer.Key == key))
         {
-            if (said.Mark == Reset)
+            if (layer.MergeTag == Reset)
             {
                 items = [];
             }
-            else if (said.Mark == Override || key == "command")
+            else if (layer.MergeTag == Override || key == "command")
             {
-                items = [.. said.Items];
+                items = [.. layer.Items];
             }
             else
             {
-                items = [.. items, .. said.Items.Where(item => key != "env_file" || !items.Contains(item))];
+                items = [.. items, .. layer.Items.Where(item => key != "env_file" || !items.Contains(item))];
             }
         }
 
@@ -90,9 +90,9 @@ internal sealed class RandomProject
     /// <summary>Returns the variables of the env files in order, overridden by the service's own environment.</summary>
     public SortedDictionary<string, string> EnvironmentOf(string service)
     {
-        var own = Of(service, "environment").Select(item => item.Split('=', 2)).GroupBy(item => item[0]).ToDictionary(same => same.Key, same => same.Last()[1], StringComparer.Ordinal);
+        var own = ValuesOf(service, "environment").Select(item => item.Split('=', 2)).GroupBy(item => item[0]).ToDictionary(same => same.Key, same => same.Last()[1], StringComparer.Ordinal);
         var all = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        foreach (var file in Of(service, "env_file"))
+        foreach (var file in ValuesOf(service, "env_file"))
         {
             // The expected content of each file, after interpolating the variables that it can refer to.
             var before = all.GetValueOrDefault("A", "");
@@ -115,15 +115,15 @@ internal sealed class RandomProject
     public SortedDictionary<string, string> VolumesOf(string service)
     {
         var all = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        Of(service, "volumes").Select(item => item.Split(':')).ToList().ForEach(item => all[item[1]] = item[0]);
+        ValuesOf(service, "volumes").Select(item => item.Split(':')).ToList().ForEach(item => all[item[1]] = item[0]);
         return all;
     }
 
-    public ComposeSurroundings Around => new(_ => null, path => Files.GetValueOrDefault(Plain(path)), path => Files.ContainsKey(Plain(path)) ? true : null) { Folder = "/srv/project" };
+    public ComposeEnvironment Surroundings => new(_ => null, path => Files.GetValueOrDefault(StripDotSlash(path)), path => Files.ContainsKey(StripDotSlash(path)) ? true : null) { Folder = "/srv/project" };
 
-    private static string Plain(string path) => path.StartsWith("./", StringComparison.Ordinal) ? path[2..] : path;
+    private static string StripDotSlash(string path) => path.StartsWith("./", StringComparison.Ordinal) ? path[2..] : path;
 
-    private bool Is(int oneOf) => _random.Next(oneOf) == 0;
+    private bool OneIn(int oneOf) => _random.Next(oneOf) == 0;
 
     private T Any<T>(params IReadOnlyList<T> items) => items[_random.Next(items.Count)];
 
@@ -131,20 +131,20 @@ internal sealed class RandomProject
     /// <param name="service">The service that the definition applies to.</param>
     /// <param name="name">The name under which the file defines it.</param>
     /// <param name="folder">The folder that the file's paths are relative to.</param>
-    /// <param name="more">Additional lines of YAML.</param>
-    private void Say(string service, string name, string file, string folder, IReadOnlyList<string> more)
+    /// <param name="extraLines">Additional lines of YAML.</param>
+    private void AddLayer(string service, string name, string file, string folder, IReadOnlyList<string> extraLines)
     {
         var layers = _layers.TryGetValue(service, out var known) ? known : _layers[service] = [];
         var lines = new List<string> { $"  {name}:", "    image: x", "    restart: always" };
-        foreach (var key in Keys.Where(_ => !Is(3)))
+        foreach (var key in Keys.Where(_ => !OneIn(3)))
         {
-            var mark = file == Change && Is(4) ? Any(Override, Reset) : "";
+            var mergeTag = file == OverrideFile && OneIn(4) ? Any(Override, Reset) : "";
             var items = Enumerable.Range(0, _random.Next(1, key == "ports" ? 3 : 4)).Select(_ => Item(key, folder)).DistinctBy(item => item.Meant.Split(':')[0]).DistinctBy(item => key == "volumes" ? item.Meant.Split(':')[1] : item.Meant).ToList();
-            layers.Add(new Said(key, mark, [.. items.Select(item => item.Meant)]));
-            lines.AddRange(mark == Reset ? [$"    {key}: {Reset} null"] : [$"    {key}: {mark}", .. items.Select(item => $"      - {item.Written}")]);
+            layers.Add(new Layer(key, mergeTag, [.. items.Select(item => item.Meant)]));
+            lines.AddRange(mergeTag == Reset ? [$"    {key}: {Reset} null"] : [$"    {key}: {mergeTag}", .. items.Select(item => $"      - {item.Written}")]);
         }
 
-        (_texts.TryGetValue(file, out var texts) ? texts : _texts[file] = []).Add(string.Join('\n', [.. lines, .. more]) + "\n");
+        (_serviceYaml.TryGetValue(file, out var blocks) ? blocks : _serviceYaml[file] = []).Add(string.Join('\n', [.. lines, .. extraLines]) + "\n");
     }
 
     /// <summary>Returns a random value as it is written in the file, and its resolved meaning.</summary>
@@ -168,7 +168,7 @@ internal sealed class RandomProject
                 return ($"\"{word}\"", word.Replace("$$", "$", StringComparison.Ordinal));
             case "ports":
                 var (address, number, protocol) = (Any("", "10.0.0.1:", "127.0.0.1:"), (++_port).ToString(CultureInfo.InvariantCulture), Any("", "/udp"));
-                return Is(3) && address.Length > 0
+                return OneIn(3) && address.Length > 0
                     ? ($"{{ target: {number}, published: \"{number}\", host_ip: {address.TrimEnd(':')}, protocol: {(protocol.Length > 0 ? "udp" : "tcp")} }}", $"{address}{number}:{number}{protocol}")
                     : ($"\"{address}{number}:{number}{protocol}\"", $"{address}{number}:{number}{protocol}");
             default:
@@ -179,5 +179,5 @@ internal sealed class RandomProject
     }
 
     /// <summary>One definition of a key. Its tag is !override or !reset, or empty if it adds to the earlier layers.</summary>
-    private sealed record Said(string Key, string Mark, IReadOnlyList<string> Items);
+    private sealed record Layer(string Key, string MergeTag, IReadOnlyList<string> Items);
 }

@@ -18,13 +18,13 @@ public sealed class RunningVariablesTests
     [InlineData("environment: { A: '${HERE}${PW}' }, volumes: ['~/a.conf:/a', '${VOLUME}:/b', '${FOLDER}:/c', { type: bind, source: ~/b, target: /d }]", "environment A=herereal;volumes /home/ana/a.conf:/a;volumes wiki_files:/b;volumes /srv/wiki/sub:/c;volumes /home/ana/b:/d", "HOME=/home/ana PW=real")]
     [InlineData("ports: ['${HERE}', '${PORT}']", "ports 49153:80", "")]
     [InlineData("profiles: [live]", "image x", "COMPOSE_PROFILES=live")]
-    public void A_text_and_what_a_container_has_for_it_tell_the_variable(string service, string has, string found)
+    public void A_variable_is_inferred_from_the_template_and_the_value_in_the_container(string service, string has, string found)
     {
         var running = has.Split(';').Select(item => item.Split(' ', 2)).ToLookup(item => item[0], item => item[1]);
         var files = new Dictionary<string, string> { ["app.env"] = "# of the app\nKEPT=${PW}\nQUOTED=\"${WORDS}\" # two\nOWN=x\nAGAIN=${OWN}\nALONE\n", [".env"] = "HERE=here\nVOLUME=files\nFOLDER=./sub\nCOMPOSE_PROFILES=tools\n" };
-        var around = new ComposeSurroundings(name => name == "HOME" ? "/root" : null, files.GetValueOrDefault, file => files.ContainsKey(file) ? true : null) { Folder = "/srv/wiki" };
+        var environment = new ComposeEnvironment(name => name == "HOME" ? "/root" : null, files.GetValueOrDefault, file => files.ContainsKey(file) ? true : null) { Folder = "/srv/wiki" };
 
-        var known = RunningVariables.Of("compose.yaml", $"services: {{ app: {{ {service} }}, other: {{ image: x }} }}\n", around, new Dictionary<string, ILookup<string, string>> { ["app"] = running });
+        var known = RunningVariables.Infer("compose.yaml", $"services: {{ app: {{ {service} }}, other: {{ image: x }} }}\n", environment, new Dictionary<string, ILookup<string, string>> { ["app"] = running });
 
         var values = known.Values.Where(item => item.Value.Length > 0).OrderBy(item => item.Key, StringComparer.Ordinal).Select(item => $"{item.Key}={item.Value}");
         Assert.Equal(found, string.Join(' ', values.Concat(known.Unset.Order(StringComparer.Ordinal).Prepend("without").Take(known.Unset.Count > 0 ? 9 : 0))));
@@ -34,7 +34,7 @@ public sealed class RunningVariablesTests
     public void Services_of_a_profile_that_run_are_part_of_the_project()
     {
         var running = new Dictionary<string, ILookup<string, string>> { ["app"] = Array.Empty<string>().ToLookup(item => item) };
-        var known = RunningVariables.Of("compose.yaml", "services: { app: { image: x, profiles: [live] }, tool: { image: x, profiles: [tools] } }\n", new ComposeSurroundings(_ => null, _ => null, _ => null), running);
+        var known = RunningVariables.Infer("compose.yaml", "services: { app: { image: x, profiles: [live] }, tool: { image: x, profiles: [tools] } }\n", new ComposeEnvironment(_ => null, _ => null, _ => null), running);
 
         Assert.Equal("live", known.Values["COMPOSE_PROFILES"]);
     }

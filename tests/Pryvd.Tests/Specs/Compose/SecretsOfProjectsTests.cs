@@ -56,7 +56,7 @@ public sealed class SecretsOfProjectsTests
     };
 
     [Fact]
-    public void Nothing_of_a_component_has_a_secret_in_clear_and_all_that_it_names_comes_along()
+    public void The_component_has_no_plaintext_secret_and_every_secret_it_uses_is_imported()
     {
         var project = Import(Shop);
 
@@ -76,12 +76,12 @@ public sealed class SecretsOfProjectsTests
     public void Configuration_with_secrets_is_a_template_that_gives_the_same_text()
     {
         var project = Import(Shop);
-        var texts = Spec(project).Parts[2].Files.ToDictionary(file => file.Mount, file => Rendered(file.Template, project.Secrets), StringComparer.Ordinal);
+        var rendered = Spec(project).Parts[2].Files.ToDictionary(file => file.Mount, file => Rendered(file.Template, project.Secrets), StringComparer.Ordinal);
 
-        Assert.Equal("{ \"user\": \"shop\", \"password\": \"kellerTuer\" }\nsecret_key: dachBoden5\ngreeting: \"{{ shop }} {% x %}\"\n", texts["/site"]);
-        Assert.Equal("dachBoden5", texts["/token"]);
-        Assert.Equal(Files["beside.yaml"], texts["/etc/beside.yaml"]);
-        Assert.Equal(Files["./web.conf"], texts["/etc/web.conf"]);
+        Assert.Equal("{ \"user\": \"shop\", \"password\": \"kellerTuer\" }\nsecret_key: dachBoden5\ngreeting: \"{{ shop }} {% x %}\"\n", rendered["/site"]);
+        Assert.Equal("dachBoden5", rendered["/token"]);
+        Assert.Equal(Files["beside.yaml"], rendered["/etc/beside.yaml"]);
+        Assert.Equal(Files["./web.conf"], rendered["/etc/web.conf"]);
     }
 
     [Theory]
@@ -89,7 +89,7 @@ public sealed class SecretsOfProjectsTests
     [InlineData("environment: { SMTP: '{\"user\": \"a\", \"password\": \"gartenTor7\"}' }", "${var.SMTP_password}")]
     [InlineData("healthcheck: { test: [CMD, mysqladmin, ping, -u, root, -proot] }", "-p${var.ROOT_PASSWORD}")]
     [InlineData("healthcheck: { test: 'curl -u admin:Sesam-0ffne http://localhost' }", "admin:${var.DB_PASSWORD}")]
-    public void A_secret_has_one_variable_wherever_it_stands(string settings, string written) => Assert.Contains(
+    public void A_secret_has_one_variable_wherever_it_occurs(string settings, string written) => Assert.Contains(
         written, Import($"services:\n  web:\n    image: x\n    {settings}\n  db: {{ image: y, environment: {{ ROOT_PASSWORD: root, DB_PASSWORD: Sesam-0ffne }} }}\n").Yaml.Replace("\\", "", StringComparison.Ordinal), StringComparison.Ordinal);
 
     /// <summary>
@@ -101,8 +101,8 @@ public sealed class SecretsOfProjectsTests
     [InlineData("three, one, two, four", "DB_PASSWORD_4, DB_PASSWORD, DB_PASSWORD_2, DB_PASSWORD_5")]
     public void A_secret_keeps_the_variable_that_the_cluster_has_for_it(string values, string keys)
     {
-        var kept = new Dictionary<string, string> { ["DB_PASSWORD"] = "one", ["DB_PASSWORD_2"] = "two", ["DB_PASSWORD_3"] = "by hand", ["OTHER"] = "three" };
-        var project = Import($"services:\n{string.Concat(values.Split(", ").Select((value, i) => $"  db{i}: {{ image: y, environment: {{ DB_PASSWORD: {value} }} }}\n"))}", kept);
+        var existing = new Dictionary<string, string> { ["DB_PASSWORD"] = "one", ["DB_PASSWORD_2"] = "two", ["DB_PASSWORD_3"] = "by hand", ["OTHER"] = "three" };
+        var project = Import($"services:\n{string.Concat(values.Split(", ").Select((value, i) => $"  db{i}: {{ image: y, environment: {{ DB_PASSWORD: {value} }} }}\n"))}", existing);
 
         Assert.Equal(keys, string.Join(", ", Spec(project).Parts.Select(part => part.Environment["DB_PASSWORD"][6..^1])));
         Assert.Equal(values, string.Join(", ", project.Secrets.Values));
@@ -126,15 +126,15 @@ public sealed class SecretsOfProjectsTests
         Assert.Equal("{{ var[\"late\"] }}", files["/run/secrets/late"]);
         Assert.Equal(["late", "later"], project.Unset);
 
-        var kept = new Dictionary<string, string>(project.Secrets) { ["late"] = "by hand", ["later"] = "by hand" };
-        Assert.Equal(project.Yaml, Import(yaml, kept).Yaml);
+        var existing = new Dictionary<string, string>(project.Secrets) { ["late"] = "by hand", ["later"] = "by hand" };
+        Assert.Equal(project.Yaml, Import(yaml, existing).Yaml);
     }
 
     /// <summary>
     /// The secret's file may be on another operator's machine, or its environment variable may not be exported this time.
     /// </summary>
     [Fact]
-    public void A_secret_that_is_not_here_keeps_the_variable_of_the_present_version()
+    public void An_unavailable_secret_keeps_the_variable_of_the_current_version()
     {
         const string yaml = "services: { db: { image: y, command: ['--key=${DB_PASSWORD:?}'], secrets: [pass] } }\nsecrets: { pass: { file: FILE } }\n";
         var present = Import(yaml.Replace("FILE", "beside.txt", StringComparison.Ordinal).Replace("${DB_PASSWORD:?}", "${LATE_PASSWORD:?}", StringComparison.Ordinal), new Dictionary<string, string> { ["pass"] = "former" });
@@ -149,7 +149,7 @@ public sealed class SecretsOfProjectsTests
 
     /// <summary>The first secret already has the name when the second one, whose value is unavailable, needs it.</summary>
     [Fact]
-    public void A_secret_that_somebody_sets_by_hand_keeps_its_variable_beside_one_of_the_same_name()
+    public void A_manually_set_secret_keeps_its_variable_next_to_one_of_the_same_name()
     {
         const string yaml = """
             services:
@@ -164,11 +164,11 @@ public sealed class SecretsOfProjectsTests
     }
 
     [Fact]
-    public void A_configuration_that_leaves_no_room_for_the_component_does_not_come_along()
+    public void A_config_that_is_too_large_for_the_component_is_not_imported()
     {
         using var folder = new TemporaryFolder();
         File.WriteAllText(folder.In("big.conf"), new string('x', 200_000));
-        var project = ComposeProject.Import("compose.yaml", "services: { web: { image: x, configs: [big] } }\nconfigs: { big: { file: ./big.conf } }\n", ComposeFolder.Of(_ => null, folder.In("compose.yaml"), folder.In(".")));
+        var project = ComposeProject.Import("compose.yaml", "services: { web: { image: x, configs: [big] } }\nconfigs: { big: { file: ./big.conf } }\n", ComposeFolder.CreateEnvironment(_ => null, folder.In("compose.yaml"), folder.In(".")));
 
         Assert.Contains(project.Notes, note => note.Advice.Contains("was not imported", StringComparison.Ordinal));
         Assert.DoesNotContain("big.conf", project.Yaml, StringComparison.Ordinal);
@@ -178,7 +178,7 @@ public sealed class SecretsOfProjectsTests
     [Theory]
     [InlineData(100_000, true)]
     [InlineData(1_100_000, false)]
-    public void A_file_with_private_keys_is_a_secret_however_long_it_is(int length, bool isTaken)
+    public void A_file_with_private_keys_is_a_secret_however_long_it_is(int length, bool isImported)
     {
         using var folder = new TemporaryFolder();
         var text = $"{{ \"Certificates\": [{{ \"key\": \"{new string('k', length)}\" }}] }}";
@@ -186,11 +186,11 @@ public sealed class SecretsOfProjectsTests
         File.WriteAllText(folder.In("read.json"), text);
         var project = ComposeProject.Import(
             "compose.yaml", "services:\n  web:\n    image: traefik\n    volumes: ['./acme.json:/acme.json', './read.json:/etc/read.json:ro']\n    configs: [acme]\nconfigs: { acme: { file: ./acme.json } }\n",
-            ComposeFolder.Of(_ => null, folder.In("compose.yaml"), folder.In(".")));
+            ComposeFolder.CreateEnvironment(_ => null, folder.In("compose.yaml"), folder.In(".")));
 
         Assert.DoesNotContain("kkkkkkkk", project.Yaml, StringComparison.Ordinal);
-        Assert.Equal(isTaken ? [text, text] : [], project.Secrets.Values);
-        Assert.Equal(isTaken ? 0 : 3, project.Notes.Count(note => note.Advice.Contains("was not imported", StringComparison.Ordinal) || note.Advice.Contains("is not copied", StringComparison.Ordinal)));
+        Assert.Equal(isImported ? [text, text] : [], project.Secrets.Values);
+        Assert.Equal(isImported ? 0 : 3, project.Notes.Count(note => note.Advice.Contains("was not imported", StringComparison.Ordinal) || note.Advice.Contains("is not copied", StringComparison.Ordinal)));
     }
 
     /// <summary>
@@ -216,12 +216,12 @@ public sealed class SecretsOfProjectsTests
 
     private static ComponentSpec Spec(ImportedProject project)
     {
-        var image = new ArtifactFacts(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
+        var image = new ArtifactInfo(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
         var (specs, faults) = SpecFiles.Read([new SpecFile("", project.Yaml, SpecFiles.Contents(project.Yaml).ToDictionary(content => content.Name, _ => image))]);
         Assert.Empty(faults);
         return Assert.Single(specs);
     }
 
-    private static ImportedProject Import(string yaml, IReadOnlyDictionary<string, string>? kept = null, params ComponentSpec[] versions) =>
-        ComposeProject.Import("compose.yaml", yaml, new ComposeSurroundings(_ => null, Files.GetValueOrDefault, file => Files.ContainsKey(file) ? true : null) { Folder = "/srv/shop", Kept = kept ?? new Dictionary<string, string>(), Versions = versions });
+    private static ImportedProject Import(string yaml, IReadOnlyDictionary<string, string>? existing = null, params ComponentSpec[] versions) =>
+        ComposeProject.Import("compose.yaml", yaml, new ComposeEnvironment(_ => null, Files.GetValueOrDefault, file => Files.ContainsKey(file) ? true : null) { Folder = "/srv/shop", StoredVariables = existing ?? new Dictionary<string, string>(), Versions = versions });
 }

@@ -7,7 +7,7 @@ namespace Pryvd.Tests.Specs.Compose;
 public sealed class YamlAliasesTests
 {
     [Fact]
-    public void A_merged_map_gives_what_the_own_entries_do_not_say()
+    public void A_merged_map_supplies_the_keys_that_are_not_set_directly()
     {
         var (documents, fault) = YamlTreeReader.Read("", """
             x-a: &a { one: a, two: a }
@@ -21,19 +21,19 @@ public sealed class YamlAliasesTests
         Assert.Null(fault);
         var merged = (YamlMap)((YamlMap)documents[0]).Find("c")!;
         Assert.Equal("one=own two=a three=b <<=text", string.Join(' ', merged.Entries.Select(entry => $"{entry.Key.Value}={((YamlText)entry.Value).Value}")));
-        Assert.Equal(new Place(1, 19), merged.Entries[1].Key.At);
+        Assert.Equal(new SourcePosition(1, 19), merged.Entries[1].Key.At);
     }
 
     [Theory]
     [InlineData("a: *b\n", 1, "no anchor &b")]
     [InlineData("a: &a [*a]\n", 1, "no anchor &a")]
     [InlineData("a: &a text\nb:\n  <<: *a\n", 3, "<< requires an alias of a map")]
-    public void What_cannot_be_followed_is_named(string yaml, int line, string said)
+    public void An_unresolvable_alias_is_reported(string yaml, int line, string expected)
     {
         var fault = YamlTreeReader.Read("f", yaml, hasAliases: true).Fault!;
 
         Assert.Equal(line, fault.Line);
-        Assert.Contains(said, fault.Message, StringComparison.Ordinal);
+        Assert.Contains(expected, fault.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -48,5 +48,5 @@ public sealed class YamlAliasesTests
     [InlineData("a: &a 1\n")]
     [InlineData("a: !x 1\n")]
     [InlineData("a: *a\n")]
-    public void Component_files_have_none_of_this(string yaml) => Assert.Contains("are not supported here", YamlTreeReader.Read("", yaml).Fault!.Message, StringComparison.Ordinal);
+    public void Component_files_do_not_support_anchors_aliases_or_tags(string yaml) => Assert.Contains("are not supported here", YamlTreeReader.Read("", yaml).Fault!.Message, StringComparison.Ordinal);
 }

@@ -6,10 +6,10 @@ namespace Pryvd.Tests.Specs.Crontabs;
 /// <summary>R11: each line of a crontab becomes a component with a schedule.</summary>
 public sealed class CrontabTests
 {
-    private const string Here = "constraints: [{ tag: node, is: n1 }]  # delete this line when other nodes have its programs and files, too\n";
+    private const string NodeConstraint = "constraints: [{ tag: node, is: n1 }]  # delete this line when other nodes have its programs and files, too\n";
 
     [Fact]
-    public void A_crontab_of_the_machine_names_the_users()
+    public void A_system_crontab_names_the_users()
     {
         var imported = Import("/etc/cron.d/app", """
             # what the machine does
@@ -29,7 +29,7 @@ public sealed class CrontabTests
               HOME: /root
               PATH: /usr/bin:/bin
 
-            """ + Here, imported.Components[0].Yaml);
+            """ + NodeConstraint, imported.Components[0].Yaml);
         Assert.Equal("""
             component: app-fetch
             schedule: { at: "*/5 8-18 * * mon-fri", zone: Europe/Paris }
@@ -39,7 +39,7 @@ public sealed class CrontabTests
               PATH: /usr/bin:/bin
             user: ana
 
-            """ + Here, imported.Components[1].Yaml);
+            """ + NodeConstraint, imported.Components[1].Yaml);
         Assert.Equal(
         [
             "/etc/cron.d/app:6: MAILTO: output is not mailed to ana@example.com; 'pryvd logs' shows it, and 'pryvd status' lists failed runs (also line 7)",
@@ -60,7 +60,7 @@ public sealed class CrontabTests
         var imported = Import("standard input", $"\ufeff{line}\n".ReplaceLineEndings("\r\n"));
 
         Assert.DoesNotContain(imported.Notes, note => note.Advice.Contains("would refuse", StringComparison.Ordinal));
-        Assert.Equal(written + "environment:\n  HOME: /home/ana\n  PATH: /usr/bin:/bin\nuser: ana\n" + Here, Assert.Single(imported.Components).Yaml);
+        Assert.Equal(written + "environment:\n  HOME: /home/ana\n  PATH: /usr/bin:/bin\nuser: ana\n" + NodeConstraint, Assert.Single(imported.Components).Yaml);
     }
 
     [Theory]
@@ -68,8 +68,8 @@ public sealed class CrontabTests
     [InlineData("# x\n0~30 3 * * * a", 2, "is not a valid schedule")]
     [InlineData("0 3 * * * a\nwhatever", 2, "was skipped")]
     [InlineData("0 3 * * * backup a", 1, "if it is a user")]
-    public void Somebody_who_must_decide_is_told(string text, int line, string said) =>
-        Assert.Contains(Import("standard input", text).Notes, note => note.Line == line && note.Advice.Contains(said, StringComparison.Ordinal));
+    public void A_line_that_needs_a_decision_gets_a_note(string text, int line, string expected) =>
+        Assert.Contains(Import("standard input", text).Notes, note => note.Line == line && note.Advice.Contains(expected, StringComparison.Ordinal));
 
     [Fact]
     public void Two_lines_have_two_names() => Assert.Equal(["a", "a-2", "ana-crontab"], Names("x", "0 1 * * * a 1\n0 2 * * * /bin/a 2\n0 3 * * * sh -c 'exec'\n"));
@@ -79,7 +79,7 @@ public sealed class CrontabTests
     /// other.
     /// </summary>
     [Fact]
-    public void What_a_package_runs_is_named_after_its_file()
+    public void The_cron_job_of_a_package_is_named_after_its_file()
     {
         Assert.Equal(["certbot-cron"], Names("/etc/cron.d/certbot", "0 */12 * * * root test -x /usr/bin/certbot -a \\! -d /run/systemd/system && perl -e 'sleep int(rand(43200))' && certbot -q renew\n"));
         Assert.Equal(["mdadm-cron"], Names("/etc/cron.d/mdadm", "57 0 * * 0 root if [ -x /usr/share/mdadm/checkarray ] && [ $(date +\\%d) -le 7 ]; then /usr/share/mdadm/checkarray --cron; fi\n"));
@@ -88,7 +88,7 @@ public sealed class CrontabTests
 
     /// <summary>In a user's crontab, a program may have the same name as a user.</summary>
     [Fact]
-    public void Only_crontabs_of_the_machine_have_users()
+    public void Only_system_crontabs_have_a_user_field()
     {
         Assert.Contains("cd; backup /srv", Import("standard input", "0 3 * * * backup /srv\n").Components[0].Yaml, StringComparison.Ordinal);
         Assert.Contains("user: backup\n", Import("/etc/crontab", "0 3 * * * backup a /srv\n").Components[0].Yaml, StringComparison.Ordinal);
@@ -100,11 +100,11 @@ public sealed class CrontabTests
     [InlineData("services:\n  a: { image: x }", false)]
     [InlineData("version: '3'", false)]
     [InlineData("", false)]
-    public void The_text_tells_what_it_is(string text, bool isCrontab) => Assert.Equal(isCrontab, Crontab.IsOne(text));
+    public void A_crontab_is_recognized_by_its_content(string text, bool isCrontab) => Assert.Equal(isCrontab, Crontab.IsCrontab(text));
 
     private static IEnumerable<string> Names(string file, string text) => Import(file, text).Components.Select(component => component.Name);
 
-    private static ImportedComponents Import(string file, string text) => Crontab.Import(file, text, new ComposeSurroundings(
+    private static ImportedComponents Import(string file, string text) => Crontab.Import(file, text, new ComposeEnvironment(
         name => name == "USER" ? "ana" : null,
         path => path switch
         {
@@ -114,6 +114,6 @@ public sealed class CrontabTests
         },
         _ => null)
     {
-        Zone = "Europe/Paris",
+        TimeZone = "Europe/Paris",
     });
 }

@@ -107,16 +107,16 @@ public sealed class UnitFilesTests
     [InlineData("ExecStart=/bin/app\nAmbientCapabilities=CAP_NET_BIND_SERVICE", "command: [/bin/app]\n")]
     [InlineData("ExecStart=/bin/app\nDynamicUser=yes", "command: [/bin/app]\nenvironment:\n  HOME: \"/\"\nunit:\n  DynamicUser: true\n")]
     [InlineData("ExecStart=/bin/app\nUser=ana\nGroup=ana", "command: [/bin/app]\nenvironment:\n  HOME: /home/ana\n  SHELL: /bin/sh\nuser: ana\n")]
-    public void A_setting_becomes_what_it_means(string settings, string written)
+    public void A_setting_is_converted_to_its_equivalent(string settings, string written)
     {
         var imported = Import("app.service", $"[Service]\nRestart=always\n{settings}");
 
         Assert.DoesNotContain(imported.Notes, note => note.Advice.Contains("would refuse", StringComparison.Ordinal));
-        Assert.Equal($"component: app\ndriver: systemd\n{written}", Rest(imported));
+        Assert.Equal($"component: app\ndriver: systemd\n{written}", WithoutDefaults(imported));
     }
 
     /// <summary>Returns the component's YAML without the lines that every import has.</summary>
-    private static string Rest(ImportedComponents imported)
+    private static string WithoutDefaults(ImportedComponents imported)
     {
         var yaml = Assert.Single(imported.Components).Yaml.Split("constraints:")[0].Replace("  WorkingDirectory: \"/\"\n", "", StringComparison.Ordinal).Replace("  grace: 90s\n", "", StringComparison.Ordinal);
         return Regex.Replace(Regex.Replace(yaml, "^environment:\n  HOME: /root\n(?! )", "", RegexOptions.Multiline), "^(unit|stop):\n(?! )", "", RegexOptions.Multiline);
@@ -136,8 +136,8 @@ public sealed class UnitFilesTests
     [InlineData("Environment='A=b", "Environment", "unclosed quote")]
     [InlineData("LimitNOFILE=2000000", "LimitNOFILE", "lowers it to 1048576")]
     [InlineData("StandardOutput=append:/var/log/app.log", "StandardOutput", "'pryvd logs' does not show it")]
-    public void Somebody_who_must_decide_is_told(string settings, string key, string said) =>
-        Assert.Contains(Import("app.service", $"[Service]\nExecStart=/bin/app\n{settings}").Notes, note => note.Key == key && note.Line >= 3 && note.Advice.Contains(said, StringComparison.Ordinal));
+    public void A_setting_that_needs_a_decision_gets_a_note(string settings, string key, string expected) =>
+        Assert.Contains(Import("app.service", $"[Service]\nExecStart=/bin/app\n{settings}").Notes, note => note.Key == key && note.Line >= 3 && note.Advice.Contains(expected, StringComparison.Ordinal));
 
     /// <summary>Regression: redis lost a key when an unlimited stop timeout was imported as zero.</summary>
     [Theory]
@@ -154,7 +154,7 @@ public sealed class UnitFilesTests
     [InlineData("[Install]\nWantedBy=multi-user.target\n", "run: each_boot\n")]
     [InlineData("[Install]\nWantedBy=suspend.target sleep.target\n", "run: once\n")]
     [InlineData("", "run: once\n")]
-    public void What_is_installed_runs_at_each_start_of_the_machine(string install, string run) =>
+    public void A_oneshot_unit_that_is_enabled_at_boot_runs_at_each_boot(string install, string run) =>
         Assert.Contains(run, Import("rules.service", $"[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/sbin/rules\n{install}").Components[0].Yaml, StringComparison.Ordinal);
 
     /// <summary>Otherwise two copies of the program would write to the same files.</summary>
@@ -163,7 +163,7 @@ public sealed class UnitFilesTests
     [InlineData("/etc/systemd/system/save.service", "[Timer]\nOnCalendar=daily\n", "'systemctl disable --now save.timer'")]
     [InlineData("/etc/systemd/system/save@.service", null, "'systemctl disable --now save@NAME.service', for each NAME,")]
     [InlineData("/home/ana/.config/systemd/user/save.service", null, "'systemctl --user disable --now save.service'")]
-    public void The_unit_has_to_end_before_its_component_starts(string file, string? timer, string command) =>
+    public void A_note_says_to_disable_the_unit_before_its_component_starts(string file, string? timer, string command) =>
         Assert.Contains(Import(file, "[Unit]\nDescription=x\n\n[Service]\nExecStart=/bin/save\n", timer).Notes, note => note is { Line: 5, Key: "Service" } && note.Advice.Contains(command, StringComparison.Ordinal));
 
     [Theory]
@@ -191,13 +191,13 @@ public sealed class UnitFilesTests
     public void A_service_has_the_timer_that_systemd_finds_for_it()
     {
         const string timer = "/etc/systemd/system/save.timer";
-        var machine = new ComposeSurroundings(_ => null, path => path == timer ? "[Timer]\nOnCalendar=daily\n" : null, path => path == timer);
+        var machine = new ComposeEnvironment(_ => null, path => path == timer ? "[Timer]\nOnCalendar=daily\n" : null, path => path == timer);
         var imported = UnitFiles.Import("standard input", "# /usr/lib/systemd/system/save.service\n[Service]\nExecStart=/bin/save\n", machine);
         Assert.StartsWith("component: save\nschedule: \"0 0 * * *\"\n", Assert.Single(imported.Components).Yaml, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void What_systemctl_prints_has_all_that_was_added_to_a_unit()
+    public void The_output_of_systemctl_cat_is_imported_with_its_drop_ins()
     {
         var imported = Import("standard input", "\ufeff# /lib/systemd/system/app@.service\r\n[Service]\r\nExecStart=/bin/app %i\r\n\r\n# /etc/systemd/system/app@.service.d/override.conf\r\n[Service]\r\nRestart=always\r\nNice=5\r\nSlice=a.slice\r\nRestartSteps=2\r\n");
 
@@ -223,7 +223,7 @@ public sealed class UnitFilesTests
     }
 
     [Fact]
-    public void A_unit_of_a_person_runs_as_this_person()
+    public void A_user_unit_runs_as_its_user()
     {
         var imported = Import("/home/ana/.config/systemd/user/notes.service", "[Service]\nStateDirectory=notes\nExecStart=%h/bin/notes --dir %S --to %t\n[Install]\nWantedBy=default.target\n");
 
@@ -247,30 +247,30 @@ public sealed class UnitFilesTests
     }
 
     [Fact]
-    public void What_only_one_machine_has_stays_there()
+    public void An_imported_component_is_constrained_to_this_machine()
     {
         const string line = "\nconstraints: [{ tag: node, is: n1 }]  #";
         Assert.Contains(line, Import("a.service", "[Service]\nExecStart=/bin/a").Components[0].Yaml, StringComparison.Ordinal);
         Assert.Contains(line, Crontab.Import("tab", "@daily a", Machine(null)).Components[0].Yaml, StringComparison.Ordinal);
 
-        var unknown = Crontab.Import("tab", "@daily a", new ComposeSurroundings(_ => null, _ => null, _ => null));
+        var unknown = Crontab.Import("tab", "@daily a", new ComposeEnvironment(_ => null, _ => null, _ => null));
         Assert.Contains(unknown.Notes, note => note.Advice.Contains("can be placed on any node", StringComparison.Ordinal));
     }
 
     [Fact]
-    public void What_starts_nothing_is_refused_with_the_reason() => Assert.Contains("ExecStart", Import("a.target", "[Unit]\nDescription=x\n").Fault!.Message, StringComparison.Ordinal);
+    public void A_unit_without_ExecStart_is_refused_with_the_reason() => Assert.Contains("ExecStart", Import("a.target", "[Unit]\nDescription=x\n").Fault!.Message, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("# a\n\n[Unit]\n", true)]
     [InlineData("services:\n  a: { command: '[Service]' }\n", false)]
     [InlineData("", false)]
-    public void The_text_tells_what_it_is(string text, bool isUnit) => Assert.Equal(isUnit, UnitFiles.IsOne(text));
+    public void A_unit_is_recognized_by_its_content(string text, bool isUnit) => Assert.Equal(isUnit, UnitFiles.IsUnit(text));
 
-    /// <param name="beside">The content of the matching service if the unit is a timer, or of the matching timer if it is a
+    /// <param name="companion">The content of the matching service if the unit is a timer, or of the matching timer if it is a
     /// service.</param>
-    private static ImportedComponents Import(string file, string text, string? beside = null) => UnitFiles.Import(file, text, Machine(beside));
+    private static ImportedComponents Import(string file, string text, string? companion = null) => UnitFiles.Import(file, text, Machine(companion));
 
-    private static ComposeSurroundings Machine(string? beside) => new(
+    private static ComposeEnvironment Machine(string? companion) => new(
         _ => null,
         path => path switch
         {
@@ -279,11 +279,11 @@ public sealed class UnitFilesTests
             "/etc/hostname" => "n1\n",
             "/proc/sys/fs/nr_open" => "1048576\n",
             "/etc/app.env" => "# settings\nPORT=8080\nDB_PASSWORD=\"a b\"\n",
-            _ when path.EndsWith("/save.timer", StringComparison.Ordinal) || path.EndsWith("/save.service", StringComparison.Ordinal) => beside,
+            _ when path.EndsWith("/save.timer", StringComparison.Ordinal) || path.EndsWith("/save.service", StringComparison.Ordinal) => companion,
             _ => null,
         },
         _ => null)
     {
-        Zone = "Europe/Paris",
+        TimeZone = "Europe/Paris",
     };
 }

@@ -21,7 +21,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     private const string Variable = "PRYVD_SAVE_HOOKS";
 
     /// <summary>Linux limits the length of an environment variable.</summary>
-    private const int MostCharacters = 120_000;
+    private const int MaxVariableLength = 120_000;
 
     /// <summary>The hook that always runs at the end, even after a failure, or null.</summary>
     public ReadyHook? After { get; init; }
@@ -33,7 +33,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     public string? Note { get; init; }
 
     /// <summary>Maximum time for which writes may be paused while a copy of the files is finished.</summary>
-    public TimeSpan Moment { get; init; } = TimeSpan.FromMilliseconds(SettingRule.HoldMs.Default);
+    public TimeSpan Moment { get; init; } = TimeSpan.FromMilliseconds(SettingRule.PauseLimitMs.Default);
 
     /// <summary>Writes resume after this time, even if the backup repository hangs. Null if writes are not frozen.</summary>
     public TimeSpan? Longest { get; init; }
@@ -41,9 +41,9 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     /// <exception cref="WorkException">The value is too long for an environment variable.</exception>
     public KeyValuePair<string, string> ToVariable()
     {
-        var json = JsonSerializer.Serialize(this, HookFormat.Default.SaveHooks);
-        return json.Length <= MostCharacters ? KeyValuePair.Create(Variable, json)
-            : throw new WorkException($"the environment of the hooks of {Instance} has {json.Length} characters, but the limit is {MostCharacters}");
+        var json = JsonSerializer.Serialize(this, HookJsonContext.Default.SaveHooks);
+        return json.Length <= MaxVariableLength ? KeyValuePair.Create(Variable, json)
+            : throw new WorkException($"the environment of the hooks of {Instance} has {json.Length} characters, but the limit is {MaxVariableLength}");
     }
 
     /// <summary>
@@ -54,7 +54,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     {
         var json = Environment.GetEnvironmentVariable(Variable);
         Environment.SetEnvironmentVariable(Variable, null);
-        return string.IsNullOrEmpty(json) ? null : JsonSerializer.Deserialize(json, HookFormat.Default.SaveHooks);
+        return string.IsNullOrEmpty(json) ? null : JsonSerializer.Deserialize(json, HookJsonContext.Default.SaveHooks);
     }
 
     /// <summary>Runs <paramref name="save"/> between the two hooks. Writes resume even after cancellation.</summary>
@@ -62,19 +62,19 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     /// <exception cref="ResticException">The first hook failed, or writes were frozen for too long.</exception>
     public async Task<string> DuringAsync(IDriver? driver, Func<CancellationToken, Task<string>> save, CancellationToken cancel)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        life.CancelAfter(Longest ?? Timeout.InfiniteTimeSpan);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        lifetime.CancelAfter(Longest ?? Timeout.InfiniteTimeSpan);
         try
         {
-            return await BeginAsync(driver, life.Token) is { } problem ? throw new ResticException(problem) : await save(life.Token);
+            return await RunBeforeHookAsync(driver, lifetime.Token) is { } error ? throw new ResticException(error) : await save(lifetime.Token);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw new ResticException($"the backup of {Instance} was stopped because its writes were frozen for the maximum of {JobText.Time(Longest!.Value)}; the next backup reuses the data that is already saved");
+            throw new ResticException($"the backup of {Instance} was stopped because its writes were frozen for the maximum of {JobMessages.Time(Longest!.Value)}; the next backup reuses the data that is already saved");
         }
         finally
         {
-            await EndAsync(driver);
+            await RunAfterHookAsync(driver);
         }
     }
 
@@ -88,7 +88,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     {
         try
         {
-            return Before is null ? await StandStillAsync(driver, work, cancel) : await FreezeAsync(driver, work, cancel);
+            return Before is null ? await PauseProcessesAsync(driver, work, cancel) : await FreezeAsync(driver, work, cancel);
         }
         catch (DriverException failure)
         {
@@ -100,53 +100,53 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     {
         try
         {
-            return await BeginAsync(driver, cancel) ?? await WithinAsync(work, cancel);
+            return await RunBeforeHookAsync(driver, cancel) ?? await RunWithinPauseLimitAsync(work, cancel);
         }
         finally
         {
-            await EndAsync(driver);
+            await RunAfterHookAsync(driver);
         }
     }
 
-    private async Task<string?> StandStillAsync(IDriver driver, Func<CancellationToken, Task> work, CancellationToken cancel)
+    private async Task<string?> PauseProcessesAsync(IDriver driver, Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         _ = InstanceId.TryParse(Instance, out var instance);
-        if (await driver.HoldAsync(instance, Moment, cancel) is not { } held)
+        if (await driver.FreezeAsync(instance, Moment, cancel) is not { } pause)
         {
             return "the guard on this node is older than the daemon and cannot pause processes. Restart pryvd-guard at a time when its leased instances may be stopped";
         }
 
-        string? late;
-        HeldTime time;
+        string? timeoutError;
+        FreezeResult time;
         try
         {
-            late = await WithinAsync(work, cancel);
+            timeoutError = await RunWithinPauseLimitAsync(work, cancel);
         }
         finally
         {
-            time = await held.LetGoAsync();
+            time = await pause.ThawAsync();
         }
 
-        return late ?? time.Broken;
+        return timeoutError ?? time.Error;
     }
 
     /// <returns>An error message if the pause limit was exceeded, otherwise null.</returns>
-    private async Task<string?> WithinAsync(Func<CancellationToken, Task> work, CancellationToken cancel)
+    private async Task<string?> RunWithinPauseLimitAsync(Func<CancellationToken, Task> work, CancellationToken cancel)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        life.CancelAfter(Moment);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        lifetime.CancelAfter(Moment);
         try
         {
-            await work(life.Token);
+            await work(lifetime.Token);
             return null;
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            return $"the latest writes of {Instance} could not be copied within the pause limit of {JobText.Time(Moment)} ({SettingRule.HoldMs.Key})";
+            return $"the latest writes of {Instance} could not be copied within the pause limit of {JobMessages.Time(Moment)} ({SettingRule.PauseLimitMs.Key})";
         }
     }
 
-    private async Task<string?> BeginAsync(IDriver? driver, CancellationToken cancel)
+    private async Task<string?> RunBeforeHookAsync(IDriver? driver, CancellationToken cancel)
     {
         if (Note is not null)
         {
@@ -156,7 +156,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         return Before is null ? null : await RunAsync(driver, Before, cancel);
     }
 
-    private async Task EndAsync(IDriver? driver)
+    private async Task RunAfterHookAsync(IDriver? driver)
     {
         if ((After is null || await RunAsync(driver, After, CancellationToken.None) is null) && Note is not null)
         {
@@ -165,25 +165,25 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     }
 
     private static async Task<string?> RunAsync(IDriver? driver, ReadyHook hook, CancellationToken cancel) =>
-        (await HookRunner.RunAsync(hook.Name, hook.Command(driver), readsOutput: false, cancel)).Problem;
+        (await HookRunner.RunAsync(hook.Name, hook.Command(driver), readsOutput: false, cancel)).Error;
 
     [JsonSerializable(typeof(SaveHooks))]
-    private sealed partial class HookFormat : JsonSerializerContext;
+    private sealed partial class HookJsonContext : JsonSerializerContext;
 }
 
 /// <summary>Binds <see cref="SaveHooks"/> to a driver.</summary>
-internal sealed class SaveSurroundings(SaveHooks hooks, IDriver driver) : ISurroundings
+internal sealed class SaveHooksRunner(SaveHooks hooks, IDriver driver) : IBackupHooks
 {
     public Task<string> DuringAsync(Func<CancellationToken, Task<string>> save, CancellationToken cancel) => hooks.DuringAsync(driver, save, cancel);
 
-    public Task<string?> HoldAsync(Func<CancellationToken, Task> work, CancellationToken cancel) => hooks.HoldAsync(driver, work, cancel);
+    public Task<string?> FreezeAsync(Func<CancellationToken, Task> work, CancellationToken cancel) => hooks.HoldAsync(driver, work, cancel);
 }
 
 /// <summary>A prepared hook in serializable form.</summary>
 /// <param name="Run">Run number of the container in which the hook runs, or null if it runs on the host.</param>
 internal sealed record ReadyHook(string Name, IReadOnlyList<string> Words, IReadOnlyDictionary<string, string> Environment, string Folder, string? User, TimeSpan Timeout, string Instance, long? Run)
 {
-    public static ReadyHook Of(string name, BoundedCommand hook) => new(name, hook.Command, hook.Environment, hook.Folder, hook.User, hook.Timeout, $"{hook.Inside?.Instance}", hook.Inside?.Run);
+    public static ReadyHook From(string name, BoundedCommand hook) => new(name, hook.Command, hook.Environment, hook.Folder, hook.User, hook.Timeout, $"{hook.Inside?.Instance}", hook.Inside?.Run);
 
     public BoundedCommand Command(IDriver? driver) => new(Words, Environment, Folder)
     {

@@ -16,37 +16,37 @@ internal static class StoreStream
     private const string Jail = $"""
         cd "$1"
         mount -t tmpfs -o mode=755,size=1m pryvd /mnt
-        mkdir /mnt/usr /mnt/etc /mnt/dev /mnt{Places.InsideStore}
-        mount --bind . /mnt{Places.InsideStore}
+        mkdir /mnt/usr /mnt/etc /mnt/dev /mnt{BackupLocations.InsideStore}
+        mount --bind . /mnt{BackupLocations.InsideStore}
         : >/mnt/dev/null
         mount --bind /dev/null /mnt/dev/null
         mount --bind /usr /mnt/usr
         mount -o remount,bind,ro /mnt/usr
         for link in /lib /lib64; do [ ! -L "$link" ] || cp -P "$link" /mnt/; done
         echo root:x:0:0:root:/:/bin/false >/mnt/etc/passwd
-        exec chroot /mnt "$2" -d {Places.InsideStore}
+        exec chroot /mnt "$2" -d {BackupLocations.InsideStore}
         """;
 
     private static readonly string[] Servers = ["/usr/lib/openssh/sftp-server", "/usr/libexec/openssh/sftp-server", "/usr/lib/ssh/sftp-server"];
-    private static readonly TimeSpan Longest = TimeSpan.FromDays(20);
+    private static readonly TimeSpan SessionTimeout = TimeSpan.FromDays(20);
 
     /// <summary>Path of sftp-server, or null if it is not installed.</summary>
     public static string? Server => Array.Find(Servers, File.Exists);
 
-    public static readonly StreamKind Kind = new(Places.StoreStream, (ask, _) => Task.FromResult(Compose(ask))) { IsForJobs = false };
+    public static readonly StreamKind Kind = new(BackupLocations.StoreStream, (request, _) => Task.FromResult(Compose(request))) { IsForJobs = false };
 
-    public static string Missing(string node) =>
+    public static string MissingServerMessage(string node) =>
         $"sftp-server, which serves the backups to other nodes, is missing on node {node}; install its package there (apt install openssh-sftp-server).";
 
-    private static BoundedCommand Compose(StreamAsk ask)
+    private static BoundedCommand Compose(StreamRequest request)
     {
-        var self = ask.Parts.Self.Name;
-        if (Places.FolderOn(BackupSettings.Of(ask.State.Vars).To, self) is not { } folder)
+        var self = request.Context.Self.Name;
+        if (BackupLocations.FolderOn(BackupSettings.From(request.State.Vars).To, self) is not { } folder)
         {
             throw Errors.Conflict($"The cluster's backups are not on node {self}.");
         }
 
-        var server = Server ?? throw Errors.Conflict(Missing(self));
-        return new BoundedCommand(["/usr/bin/unshare", "--mount", "/bin/sh", "-ec", Jail, "sh", folder, server], new Dictionary<string, string> { ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin" }, "/") { Timeout = Longest };
+        var server = Server ?? throw Errors.Conflict(MissingServerMessage(self));
+        return new BoundedCommand(["/usr/bin/unshare", "--mount", "/bin/sh", "-ec", Jail, "sh", folder, server], new Dictionary<string, string> { ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin" }, "/") { Timeout = SessionTimeout };
     }
 }

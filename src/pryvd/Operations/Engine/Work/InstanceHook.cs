@@ -6,29 +6,29 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>Runs a hook of the instance on which a job works.</summary>
-internal sealed class InstanceHook(AgentParts parts)
+internal sealed class InstanceHook(AgentContext context)
 {
     public WorkKind Kind => new(JobWork.Hook, RunAsync);
 
-    private async Task<string> RunAsync(WorkAsk ask, CancellationToken cancel)
+    private async Task<string> RunAsync(WorkRequest request, CancellationToken cancel)
     {
-        var instance = MoveJob.InstanceOf(ask.Job);
-        var held = parts.Session.Store.Read().State.Running.Assignments.Find(instance) ?? throw new WorkException($"{instance} is no longer on this node");
-        if (ask.Work.Command == HookNames.Freeze)
+        var instance = MoveJob.InstanceOf(request.Job);
+        var assignment = context.Session.Store.Read().State.Running.Assignments.Find(instance) ?? throw new WorkException($"{instance} is no longer on this node");
+        if (request.Work.Command == HookNames.Freeze)
         {
             // The job may be ended while this node is down. The node then thaws the instance by itself.
-            new HeldNotes(parts.Self.Paths).Write(held.Instance);
+            new PendingThaws(context.Self.Paths).Write(assignment.Instance);
         }
 
-        var outcome = await parts.Hooks.RunAsync(held, ask.Work.Command, HookRunner.NoMore, readsOutput: false, cancel);
-        if (outcome.Problem is { } problem)
+        var outcome = await context.Hooks.RunAsync(assignment, request.Work.Command, HookRunner.NoVariables, readsOutput: false, cancel);
+        if (outcome.Error is { } error)
         {
-            throw new WorkException(problem);
+            throw new WorkException(error);
         }
 
-        if (ask.Work.Command == HookNames.Thaw)
+        if (request.Work.Command == HookNames.Thaw)
         {
-            new HeldNotes(parts.Self.Paths).Delete(held.Instance);
+            new PendingThaws(context.Self.Paths).Delete(assignment.Instance);
         }
 
         return "";

@@ -13,34 +13,34 @@ namespace Pryvd.Operations.Work;
 /// Runs processes for jobs. The driver runs them, so they outlive the daemon that started them, which an upgrade may replace.
 /// </summary>
 /// <param name="node">The name of this node.</param>
-internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths paths, string node)
+internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths paths, string node)
 {
     private static readonly StopPolicy Stop = new("SIGTERM", 30_000);
     private static readonly LogPolicy Logs = new(8 << 20, 2);
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>How long to keep retrying when the guard does not respond or cannot start the process.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan GuardTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Starts the process for this work, unless a daemon has already started it, and waits for it to exit.</summary>
     /// <param name="prepare">Builds the final start request from a default one.</param>
     /// <param name="cancel">Stops the process.</param>
     /// <exception cref="WorkException">The outcome is unknown, or the process could not be started.</exception>
-    public async Task<RunEnd> RunAsync(WorkAsk ask, Func<StartOrder, Task<StartOrder>> prepare, CancellationToken cancel)
+    public async Task<RunEnd> RunAsync(WorkRequest request, Func<StartRequest, Task<StartRequest>> prepare, CancellationToken cancel)
     {
-        var (instance, number) = (JobWork.RunOf(ask.Job.Id), ask.Work.Given);
-        for (var failedAt = 0L; ; await Task.Delay(Pace, ask.Over))
+        var (instance, number) = (JobWork.RunOf(request.Job.Id), request.Work.AssignedAt);
+        for (var failedAt = 0L; ; await Task.Delay(PollInterval, request.Shutdown))
         {
             try
             {
-                var runs = await driver.ListAsync(ask.Over);
+                var runs = await driver.ListAsync(request.Shutdown);
                 var run = runs.FirstOrDefault(run => run.Instance == instance && run.Run == number);
                 if (run?.End is { } end)
                 {
                     return end;
                 }
 
-                if (run is null && ask.IsAfterBoot)
+                if (run is null && request.IsAfterBoot)
                 {
                     throw new WorkException("the machine was restarted while the command was running, so it is unknown whether the command finished") { IsLost = true };
                 }
@@ -48,12 +48,12 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
                 if (run is null)
                 {
                     cancel.ThrowIfCancellationRequested();
-                    await ForgetAsync(runs, ask.Over);
-                    await driver.StartAsync(await prepare(OrderOf(ask, instance, number)), ask.Over);
+                    await ForgetAsync(runs, request.Shutdown);
+                    await driver.StartAsync(await prepare(CreateStartRequest(request, instance, number)), request.Shutdown);
                 }
                 else if (cancel.IsCancellationRequested)
                 {
-                    await driver.StopAsync(instance, number, Stop, ask.Over);
+                    await driver.StopAsync(instance, number, Stop, request.Shutdown);
                 }
 
                 failedAt = 0;
@@ -62,7 +62,7 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
             {
                 // The process may have started despite the error, so check again.
                 failedAt = failedAt == 0 ? Stopwatch.GetTimestamp() : failedAt;
-                if (Stopwatch.GetElapsedTime(failedAt) > Patience)
+                if (Stopwatch.GetElapsedTime(failedAt) > GuardTimeout)
                 {
                     throw new WorkException(failure.Message) { IsLost = true };
                 }
@@ -75,30 +75,30 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
 
     /// <summary>Describes the exit of a successful process.</summary>
     /// <exception cref="WorkException">The process failed or was lost.</exception>
-    public static string Told(RunEnd end)
+    public static string DescribeOrThrow(RunEnd end)
     {
         if (end.Cause == RunEndCause.Lost)
         {
             throw new WorkException("the command was lost together with the process that supervised it, so its result is unknown") { IsLost = true };
         }
 
-        return end.ExitCode == 0 ? TextOf(end) : throw new WorkException(TextOf(end));
+        return end.ExitCode == 0 ? DescribeExit(end) : throw new WorkException(DescribeExit(end));
     }
 
-    private static string TextOf(RunEnd end) => end.ExitCode is { } code
+    private static string DescribeExit(RunEnd end) => end.ExitCode is { } code
         ? string.Create(CultureInfo.InvariantCulture, $"exit code {code}")
         : string.Create(CultureInfo.InvariantCulture, $"killed by signal {end.Signal}");
 
     private async Task ForgetAsync(IEnumerable<DriverInstance> runs, CancellationToken cancel)
     {
-        var open = memory.All.Where(begun => begun.State == WorkState.Running).Select(begun => JobWork.GivenOf(begun.Id)).ToHashSet();
+        var open = memory.All.Where(entry => entry.State == WorkState.Running).Select(entry => JobWork.ParseAssignedAt(entry.Id)).ToHashSet();
         foreach (var run in runs.Where(run => JobWork.IsRun(run.Instance) && run.End is not null && !open.Contains(run.Run)))
         {
             await driver.ForgetAsync(run.Instance, run.Run, cancel);
         }
     }
 
-    private StartOrder OrderOf(WorkAsk ask, InstanceId instance, long number) => new()
+    private StartRequest CreateStartRequest(WorkRequest request, InstanceId instance, long number) => new()
     {
         Instance = instance,
         Generation = number,
@@ -106,7 +106,7 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
         SpecVersion = 0,
         Restart = 0,
         Driver = Driver.Process,
-        Command = ["/bin/sh", "-c", ask.Work.Command],
+        Command = ["/bin/sh", "-c", request.Work.Command],
         Environment = new Dictionary<string, string>(StringComparer.Ordinal)
         {
             ["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
@@ -115,7 +115,7 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
             // The command has no terminal, so it must not prompt.
             ["DEBIAN_FRONTEND"] = "noninteractive",
             [InstanceVariables.Node] = node,
-            ["PRYVD_JOB"] = ask.Job.Id.ToString(CultureInfo.InvariantCulture),
+            ["PRYVD_JOB"] = request.Job.Id.ToString(CultureInfo.InvariantCulture),
         },
         WorkingDirectory = "/",
         User = null,

@@ -6,14 +6,14 @@ namespace Pryvd.Operations.Work;
 internal static class LastLine
 {
     /// <summary>Several lines are read because the guard may append its own.</summary>
-    private const int Looked = 5;
+    private const int TailLines = 5;
 
     /// <param name="folder">The process's log folder.</param>
     /// <returns>An empty string if there is no output.</returns>
-    public static async Task<string> OfAsync(string folder, CancellationToken cancel)
+    public static async Task<string> ReadAsync(string folder, CancellationToken cancel)
     {
         var last = "";
-        await foreach (var lines in new LogReader(folder, TimeProvider.System).ReadAsync(Looked, follow: false, after: null, cancel))
+        await foreach (var lines in new LogReader(folder, TimeProvider.System).ReadAsync(TailLines, follow: false, after: null, cancel))
         {
             last = lines.Lines.LastOrDefault(line => line.Stream == "stdout")?.Text.ToStringUtf8() ?? last;
         }

@@ -11,36 +11,36 @@ internal static class NodeOperations
     /// <summary>Runs until cancelled.</summary>
     /// <param name="local">This node's local, unreplicated store.</param>
     /// <param name="cancel">Cancelled when the session ends.</param>
-    public static Task RunAsync(AgentParts parts, LocalStore local, CancellationToken cancel)
+    public static Task RunAsync(AgentContext context, LocalStore local, CancellationToken cancel)
     {
-        var processes = new JobProcess(parts.Driver, parts.Work, parts.Self.Paths, parts.Self.Name);
-        var programs = new BackupPrograms(parts, processes);
-        var backups = new BackupWork(parts, programs);
+        var processes = new JobProcess(context.Driver, context.Work, context.Self.Paths, context.Self.Name);
+        var backupRunner = new BackupProcessRunner(context, processes);
+        var backups = new BackupWork(context, backupRunner);
         IReadOnlyList<WorkKind> kinds =
         [
-            new PeoplesCommand(processes).Kind,
-            new Reboot(parts.Driver, parts.IsService).Kind,
-            new HomeMove(parts).Kind,
-            new StandbyTaking(parts).Kind,
-            new InstanceHook(parts).Kind,
+            new RollCommandWork(processes).Kind,
+            new Reboot(context.Driver, context.IsService).Kind,
+            new HomeMove(context).Kind,
+            new StandbyPromoter(context).Kind,
+            new InstanceHook(context).Kind,
             .. backups.Kinds,
-            .. new RestoreWork(parts, programs).Kinds,
-            .. new UserWork(parts).Kinds,
-            .. new UserBackups(parts, programs).Kinds,
-            .. new UserErasing(parts, programs).Kinds,
+            .. new RestoreWork(context, backupRunner).Kinds,
+            .. new UserWork(context).Kinds,
+            .. new UserBackups(context, backupRunner).Kinds,
+            .. new UserEraseWork(context, backupRunner).Kinds,
         ];
-        var work = new WorkLoop(parts, kinds, backups);
-        var standbys = new StandbyRounds(parts);
+        var work = new WorkLoop(context, kinds, backups);
+        var standbys = new StandbyScheduler(context);
 
         // No failure here may stop the daemon, which has instances to supervise.
-        var (faults, ended) = (parts.Session.Faults, parts.Session.Ended);
+        var (faults, ended) = (context.Session.Faults, context.Session.Ended);
         return Task.WhenAll(
-            faults.KeepAsync("the work of jobs", () => work.RunAsync(cancel), ended, cancel, FailurePolicy.LogAndRetryAll),
-            faults.KeepAsync("standby rounds", () => standbys.RunAsync(cancel), ended, cancel, FailurePolicy.LogAndRetryAll),
-            faults.KeepAsync(new UserReplicas(parts, local).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
-            faults.KeepAsync(backups.Cleanup, ended, cancel, FailurePolicy.LogAndRetryAll),
-            faults.KeepAsync(OwnedImages.Cleanup(parts), ended, cancel, FailurePolicy.LogAndRetryAll),
-            faults.KeepAsync(new SettledHomes(parts).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
-            faults.KeepAsync(new RegisteredUsers(parts).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll));
+            faults.RunWithRestartAsync("the work of jobs", () => work.RunAsync(cancel), ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync("standby rounds", () => standbys.RunAsync(cancel), ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(new UserReplicator(context, local).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(backups.Cleanup, ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(OwnedImages.Cleanup(context), ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(new RemovedUserCleanup(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(new UserRegistrar(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll));
     }
 }

@@ -7,13 +7,13 @@ namespace Pryvd.Operations.Work;
 /// <summary>Copies bytes between a stream and the chunks of an RPC.</summary>
 internal static class StreamCopy
 {
-    private const int PieceBytes = 256 << 10;
+    private const int ChunkBytes = 256 << 10;
 
     /// <summary>Sends a stream to its end.</summary>
     /// <param name="to">Must finish with each chunk before the next one is read.</param>
     public static async Task SendAsync(Stream from, Func<StreamPiece, Task> to, CancellationToken cancel)
     {
-        var buffer = new byte[PieceBytes];
+        var buffer = new byte[ChunkBytes];
         for (int read; (read = await from.ReadAsync(buffer, cancel)) > 0;)
         {
             // The buffer can be reused, because the transport has copied the chunk by the time the call returns.

@@ -7,21 +7,21 @@ namespace Pryvd.Operations.Work;
 
 /// <summary>A kind of stream that another node may open. This node builds the command behind the stream itself.</summary>
 /// <param name="Name">The name by which callers request the stream.</param>
-/// <param name="Compose">Builds the command for a caller and job, or rejects the request with an
+/// <param name="BuildCommand">Builds the command for a caller and job, or rejects the request with an
 /// <see cref="Grpc.Core.RpcException"/>.</param>
-internal sealed record StreamKind(string Name, Func<StreamAsk, CancellationToken, Task<BoundedCommand>> Compose)
+internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationToken, Task<BoundedCommand>> BuildCommand)
 {
     /// <summary>
     /// Whether the stream requires an open job. If not, the job id is just a number that distinguishes the stream from others.
     /// </summary>
     public bool IsForJobs { get; init; } = true;
 
-    public static readonly IReadOnlyList<StreamKind> All = [HomeStream.Kind, HomeStream.Files, HomeStream.Size, HomeStream.Digests, UserStreams.Export, UserStreams.Verify, UserStreams.Replica, UserStreams.Given, StoreStream.Kind, .. StandbyStream.All, .. KeptFetch.Streams, .. CopyFetch.Streams];
+    public static readonly IReadOnlyList<StreamKind> All = [HomeStream.Kind, HomeStream.Files, HomeStream.Size, HomeStream.Digests, UserStreams.Export, UserStreams.Verify, UserStreams.Replica, UserStreams.OperatorExport, StoreStream.Kind, .. StandbyStream.All, .. PreUpdateFetcher.Streams, .. CopyFetch.Streams];
 }
 
 /// <summary>Another node's request for a stream, resolved against this node's own copy of the state.</summary>
 /// <param name="Job">An open job, or an empty placeholder for a kind that needs no job.</param>
 /// <param name="Caller">The calling node, identified by its certificate.</param>
-/// <param name="Parts">The context of this node's agent.</param>
+/// <param name="Context">The context of this node's agent.</param>
 /// <param name="Opening">The caller's opening message.</param>
-internal sealed record StreamAsk(ClusterState State, Job Job, NodeId Caller, AgentParts Parts, StreamOpening Opening);
+internal sealed record StreamRequest(ClusterState State, Job Job, NodeId Caller, AgentContext Context, StreamOpening Opening);

@@ -8,47 +8,47 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class StreamSlots
 {
-    private const int Most = 32;
+    private const int MaxStreams = 32;
 
-    private readonly Dictionary<(string What, long Job), CancellationTokenSource> _taken = [];
+    private readonly Dictionary<(string What, long Job), CancellationTokenSource> _open = [];
     private readonly Lock _gate = new();
 
     /// <returns>A source that is cancelled when the stream must close. Release it with <see cref="Leave"/>.</returns>
     /// <exception cref="RpcException">Too many streams are open.</exception>
-    public CancellationTokenSource Enter(string what, long job, CancellationToken cancel)
+    public CancellationTokenSource Enter(string purpose, long job, CancellationToken cancel)
     {
-        CancellationTokenSource? former;
-        var own = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        CancellationTokenSource? previous;
+        var slot = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         lock (_gate)
         {
-            if (!_taken.Remove((what, job), out former) && _taken.Count >= Most)
+            if (!_open.Remove((purpose, job), out previous) && _open.Count >= MaxStreams)
             {
-                own.Dispose();
-                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"This node has reached its limit of {Most} open streams; the request will be retried."));
+                slot.Dispose();
+                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"This node has reached its limit of {MaxStreams} open streams; the request will be retried."));
             }
 
-            _taken[(what, job)] = own;
+            _open[(purpose, job)] = slot;
         }
 
         try
         {
-            former?.Cancel();
+            previous?.Cancel();
         }
         catch (ObjectDisposedException)
         {
             // The previous stream has already finished.
         }
 
-        return own;
+        return slot;
     }
 
-    public void Leave(string what, long job, CancellationTokenSource own)
+    public void Leave(string purpose, long job, CancellationTokenSource slot)
     {
         lock (_gate)
         {
-            if (_taken.GetValueOrDefault((what, job)) == own)
+            if (_open.GetValueOrDefault((purpose, job)) == slot)
             {
-                _taken.Remove((what, job));
+                _open.Remove((purpose, job));
             }
         }
     }

@@ -8,7 +8,7 @@ namespace Pryvd.Operations.Work;
 /// <param name="Action">The matching value of <see cref="JobWork.Action"/>.</param>
 /// <param name="Do">Performs the work and returns the result for the job. It is called again if the daemon restarts in between.
 /// Any exception is reported to the job as a failure.</param>
-internal sealed record WorkKind(string Action, Func<WorkAsk, CancellationToken, Task<string>> Do)
+internal sealed record WorkKind(string Action, Func<WorkRequest, CancellationToken, Task<string>> Do)
 {
     /// <summary>Cleanup that runs once the result has been recorded on disk.</summary>
     public Func<CancellationToken, Task> After { get; init; } = _ => Task.CompletedTask;
@@ -16,8 +16,8 @@ internal sealed record WorkKind(string Action, Func<WorkAsk, CancellationToken, 
 
 /// <summary>Work that a job has assigned to this node.</summary>
 /// <param name="Job">The job according to this node's copy of the state.</param>
-/// <param name="IsAgain">Whether an earlier run of the daemon started the work.</param>
+/// <param name="IsResumed">Whether an earlier run of the daemon started the work.</param>
 /// <param name="IsAfterBoot">Whether the machine has rebooted since the work was started.</param>
-/// <param name="Over">Cancelled when the daemon stops. Work that must finish even for a cancelled job uses only this
+/// <param name="Shutdown">Cancelled when the daemon stops. Work that must finish even for a cancelled job uses only this
 /// token.</param>
-internal sealed record WorkAsk(Job Job, JobWork Work, bool IsAgain, bool IsAfterBoot, CancellationToken Over);
+internal sealed record WorkRequest(Job Job, JobWork Work, bool IsResumed, bool IsAfterBoot, CancellationToken Shutdown);

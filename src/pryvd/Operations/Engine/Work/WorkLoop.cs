@@ -14,31 +14,31 @@ namespace Pryvd.Operations.Work;
 /// <summary>
 /// Reads the work that jobs assign to this node (R9) from the local copy of the state and dispatches it until it is done.
 /// </summary>
-internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, BackupWork backups)
+internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kinds, BackupWork backups)
 {
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan BusyPace = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan TidyPace = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan BusyPollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan CleanupInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>A longer gap between cleanups means that the cluster time jumped or this node was not running.</summary>
-    private static readonly TimeSpan LongestPause = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxCleanupGap = TimeSpan.FromHours(1);
 
     /// <summary>How often the last-used timestamp is written to the data disk.</summary>
-    private const long UsedEachMs = 60_000;
+    private const long LastUsedIntervalMs = 60_000;
 
-    private readonly LeftTakeOver _takeOver = new(parts);
-    private readonly ReturnedProjects _returned = new(parts);
-    private readonly CopyCatalog _catalog = CopyCatalog.Of(parts.Session);
-    private readonly CopyRetention _retention = new(CopyCatalog.Of(parts.Session));
-    private readonly ConcurrentDictionary<string, string> _problems = new(StringComparer.Ordinal);
+    private readonly TakeOverRecovery _takeOver = new(context);
+    private readonly RestartedProjectMonitor _returned = new(context);
+    private readonly CopyCatalog _catalog = CopyCatalog.Of(context.Session);
+    private readonly CopyRetention _retention = new(CopyCatalog.Of(context.Session));
+    private readonly ConcurrentDictionary<string, string> _lastErrors = new(StringComparer.Ordinal);
     private WorkRunner? _runner;
-    private DateTimeOffset _tidiedAt;
-    private Task _tidying = Task.CompletedTask;
-    private Task _lettingGo = Task.CompletedTask;
+    private DateTimeOffset _cleanedAt;
+    private Task _cleanup = Task.CompletedTask;
+    private Task _thawing = Task.CompletedTask;
 
-    private ILogger Log => parts.Session.Parts.Logger;
+    private ILogger Log => context.Session.Context.Logger;
 
-    private ClusterState State => parts.Session.Store.Read().State;
+    private ClusterState State => context.Session.Store.Read().State;
 
     /// <summary>
     /// Runs until cancelled. Work that has started continues. The loop awaits nothing slow, because an instance may be paused
@@ -47,32 +47,32 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
     public async Task RunAsync(CancellationToken cancel)
     {
         // The runner survives a failure of this loop, so that running work is not started twice.
-        var runner = _runner ??= new WorkRunner(kinds, parts.Work, Reboot.BootMark, FindAsync, Log);
-        for (var tidiedAt = 0L; ;)
+        var runner = _runner ??= new WorkRunner(kinds, context.Work, Reboot.BootIdentity, FindAsync, Log);
+        for (var cleanedAt = 0L; ;)
         {
             var state = State;
-            var wanted = JobWork.For(state, parts.Self.Node);
-            runner.Look(wanted, cancel);
-            if (Stopwatch.GetElapsedTime(tidiedAt) > TidyPace)
+            var wanted = JobWork.For(state, context.Self.Node);
+            runner.Reconcile(wanted, cancel);
+            if (Stopwatch.GetElapsedTime(cleanedAt) > CleanupInterval)
             {
-                tidiedAt = Stopwatch.GetTimestamp();
-                _takeOver.Look(cancel);
-                _returned.Look(cancel);
-                _tidying = _tidying.IsCompleted ? Task.Run(() => TryAsync("Could not clean up the files that operations left on this node", TidyAsync, cancel), cancel) : _tidying;
-                _lettingGo = _lettingGo.IsCompleted ? Task.Run(() => TryAsync("Could not thaw writes that were frozen for a backup (will retry)", stop => LetWritesGoAsync(wanted, stop), cancel), cancel) : _lettingGo;
+                cleanedAt = Stopwatch.GetTimestamp();
+                _takeOver.Poll(cancel);
+                _returned.Poll(cancel);
+                _cleanup = _cleanup.IsCompleted ? Task.Run(() => TryAsync("Could not clean up the files that operations left on this node", CleanUpAsync, cancel), cancel) : _cleanup;
+                _thawing = _thawing.IsCompleted ? Task.Run(() => TryAsync("Could not thaw writes that were frozen for a backup (will retry)", stop => ThawAbandonedAsync(wanted, stop), cancel), cancel) : _thawing;
             }
 
-            await MoreAsync(state.Jobs, cancel);
+            await WaitForChangeAsync(state.Jobs, cancel);
         }
     }
 
     /// <summary>Waits for the poll interval. While jobs are running, a change to them ends the wait at once.</summary>
-    private async Task MoreAsync(ImmutableSortedDictionary<long, Job> known, CancellationToken cancel)
+    private async Task WaitForChangeAsync(ImmutableSortedDictionary<long, Job> known, CancellationToken cancel)
     {
         var isBusy = known.Values.Any(job => job.IsOpen);
-        for (var began = Stopwatch.GetTimestamp(); ReferenceEquals(State.Jobs, known) && Stopwatch.GetElapsedTime(began) < Pace;)
+        for (var startedAt = Stopwatch.GetTimestamp(); ReferenceEquals(State.Jobs, known) && Stopwatch.GetElapsedTime(startedAt) < PollInterval;)
         {
-            await Task.Delay(isBusy ? BusyPace : Pace, cancel);
+            await Task.Delay(isBusy ? BusyPollInterval : PollInterval, cancel);
         }
     }
 
@@ -80,41 +80,41 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
     /// A node that is catching up sees outdated work, so nothing starts before the leader has confirmed the read index (O4).
     /// </summary>
     private async Task<Job?> FindAsync(long job, JobWork work) =>
-        (parts.Work.Find(work.Id) is not null || await parts.Session.ReadIndexAsync() is not null) && State.Jobs.GetValueOrDefault(job) is { IsOpen: true } found && found.Work == work ? found : null;
+        (context.Work.Find(work.Id) is not null || await context.Session.ReadIndexAsync() is not null) && State.Jobs.GetValueOrDefault(job) is { IsOpen: true } found && found.Work == work ? found : null;
 
     /// <summary>Failed work is retried at the next poll. Each distinct error is logged once.</summary>
-    private async Task TryAsync(string otherwise, Func<CancellationToken, Task> work, CancellationToken cancel)
+    private async Task TryAsync(string failureText, Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         try
         {
             await work(cancel);
-            _problems.TryRemove(otherwise, out _);
+            _lastErrors.TryRemove(failureText, out _);
         }
         catch (Exception failure) when (!cancel.IsCancellationRequested)
         {
-            if (_problems.GetValueOrDefault(otherwise) != failure.Message)
+            if (_lastErrors.GetValueOrDefault(failureText) != failure.Message)
             {
-                Log.LogWarning("{What}: {Reason}", otherwise, failure.Message);
+                Log.LogWarning("{What}: {Reason}", failureText, failure.Message);
             }
 
-            _problems[otherwise] = failure.Message;
+            _lastErrors[failureText] = failure.Message;
         }
     }
 
-    private async Task TidyAsync(CancellationToken cancel)
+    private async Task CleanUpAsync(CancellationToken cancel)
     {
-        var now = parts.Session.Time.Now;
-        if (now - _tidiedAt > LongestPause)
+        var now = context.Session.Time.Now;
+        if (now - _cleanedAt > MaxCleanupGap)
         {
             _retention.RunningSince = now;
         }
 
-        _tidiedAt = now;
+        _cleanedAt = now;
 
         // A node that has not heard from a leader since it started has only its own clock, not the cluster time.
-        if (parts.Session.LeaderSilence is not null && Directory.Exists(parts.Self.Paths.Homes))
+        if (context.Session.LeaderSilence is not null && Directory.Exists(context.Self.Paths.Homes))
         {
-            parts.Session.Parts.UseHomes(now.ToUnixTimeMilliseconds(), UsedEachMs);
+            context.Session.Context.RecordHomesInUse(now.ToUnixTimeMilliseconds(), LastUsedIntervalMs);
         }
 
         // A machine that was switched off may hold the last copy of data that was lost in the meantime. Only the current state
@@ -123,22 +123,22 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
         var decisions = _retention.Plan(copies, State, now);
         if (decisions.Any(decision => decision.Action == RetentionAction.Delete))
         {
-            var isCurrent = await parts.Session.ReadIndexAsync().WaitAsync(cancel) is not null;
+            var isCurrent = await context.Session.ReadIndexAsync().WaitAsync(cancel) is not null;
             decisions = isCurrent
                 ? _retention.Plan(copies, State, now)
                 : [.. decisions.Where(decision => decision.Action != RetentionAction.Delete || decision.Copy.Role == CopyRole.Trash)];
         }
 
-        foreach (var said in _retention.Apply(decisions))
+        foreach (var message in _retention.Apply(decisions))
         {
-            Log.LogInformation("{Message}", said);
+            Log.LogInformation("{Message}", message);
         }
 
         var remaining = decisions.Count == 0 ? copies : _catalog.Scan();
-        parts.LeftData.All = [.. CopyRetention.BlockingMounts(decisions), .. CopyRetention.LeftBehind(remaining)];
-        CopyStore.DeleteStaleRecords(parts.Self.Paths);
-        UserBackups.Tidy(parts.Self.Paths, State);
-        DeleteOutputBefore(parts.Self.Paths.Logs, State.Jobs.Keys.FirstOrDefault());
+        context.OrphanedData.All = [.. CopyRetention.BlockingMounts(decisions), .. CopyRetention.LeftBehind(remaining)];
+        CopyStore.DeleteStaleRecords(context.Self.Paths);
+        UserBackups.Prune(context.Self.Paths, State);
+        DeleteOutputBefore(context.Self.Paths.Logs, State.Jobs.Keys.FirstOrDefault());
     }
 
     /// <summary>Deletes the output of jobs that are no longer retained.</summary>
@@ -148,15 +148,15 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
     {
         foreach (var folder in JobWork.FoldersBefore(job, Directory.EnumerateDirectories(logs)).ToList())
         {
-            WholeFolder.Delete(folder);
+            DirectoryTree.Delete(folder);
         }
     }
 
-    private async Task LetWritesGoAsync(IEnumerable<(long Job, JobWork Work)> wanted, CancellationToken cancel)
+    private async Task ThawAbandonedAsync(IEnumerable<(long Job, JobWork Work)> wanted, CancellationToken cancel)
     {
-        foreach (var problem in await backups.LetWritesGoAsync(wanted.Select(item => item.Work), cancel))
+        foreach (var error in await backups.ThawAbandonedAsync(wanted.Select(item => item.Work), cancel))
         {
-            Log.LogWarning("{Problem}", problem);
+            Log.LogWarning("{Problem}", error);
         }
     }
 }

@@ -14,23 +14,23 @@ namespace Pryvd.Operations.Work;
 /// Failures are reported to the job.
 /// </summary>
 /// <param name="memory">Records started work and its results.</param>
-/// <param name="boot">An id that changes with every boot of the machine.</param>
+/// <param name="bootId">An id that changes with every boot of the machine.</param>
 /// <param name="find">Returns the job from an up-to-date state, or null if the job no longer wants the work.</param>
-internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memory, string boot, Func<long, JobWork, Task<Job?>> find, ILogger log)
+internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkJournal memory, string bootId, Func<long, JobWork, Task<Job?>> find, ILogger log)
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<string, CancellationTokenSource> _running = new(StringComparer.Ordinal);
 
     /// <summary>Starts new work and cancels work that is no longer wanted. Does not block.</summary>
     /// <param name="wanted">All work that is currently assigned to this node.</param>
-    /// <param name="over">Cancelled when the daemon stops. Running work then stays recorded as running.</param>
-    public void Look(IReadOnlyList<(long Job, JobWork Work)> wanted, CancellationToken over)
+    /// <param name="shutdown">Cancelled when the daemon stops. Running work then stays recorded as running.</param>
+    public void Reconcile(IReadOnlyList<(long Job, JobWork Work)> wanted, CancellationToken shutdown)
     {
         memory.Wanted = wanted.Select(item => item.Work.Id).ToHashSet(StringComparer.Ordinal);
-        foreach (var (id, life) in _running.Where(item => !wanted.Any(other => other.Work.Id == item.Key)))
+        foreach (var (id, lifetime) in _running.Where(item => !wanted.Any(other => other.Work.Id == item.Key)))
         {
-            End(life);
+            Cancel(lifetime);
         }
 
         foreach (var (job, work) in wanted)
@@ -39,32 +39,32 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memor
             {
                 if (work.Stop)
                 {
-                    End(running);
+                    Cancel(running);
                 }
             }
             else if (memory.Find(work.Id) is null or { State: WorkState.Running })
             {
                 // The order of the checks matters: work that has just left the running set is already recorded as finished.
-                var life = _running[work.Id] = CancellationTokenSource.CreateLinkedTokenSource(over);
-                _ = Task.Run(() => RunAsync(job, work, life, over), CancellationToken.None);
+                var lifetime = _running[work.Id] = CancellationTokenSource.CreateLinkedTokenSource(shutdown);
+                _ = Task.Run(() => RunAsync(job, work, lifetime, shutdown), CancellationToken.None);
             }
         }
     }
 
-    private async Task RunAsync(long job, JobWork work, CancellationTokenSource life, CancellationToken over)
+    private async Task RunAsync(long job, JobWork work, CancellationTokenSource lifetime, CancellationToken shutdown)
     {
         try
         {
-            var begun = memory.Find(work.Id);
-            if (await find(job, work) is { } asking)
+            var recorded = memory.Find(work.Id);
+            if (await find(job, work) is { } currentJob)
             {
-                await KeepAsync(work, WorkState.Running, begun?.Detail ?? "", over);
-                var (state, detail) = await DoAsync(new WorkAsk(asking, work, begun is not null, begun is not null && begun.Boot != boot, over), life.Token);
-                await KeepAsync(work, state, detail, over);
-                await (KindOf(work)?.After(over) ?? Task.CompletedTask);
+                await PersistAsync(work, WorkState.Running, recorded?.Detail ?? "", shutdown);
+                var (state, detail) = await DoAsync(new WorkRequest(currentJob, work, recorded is not null, recorded is not null && recorded.Boot != bootId, shutdown), lifetime.Token);
+                await PersistAsync(work, state, detail, shutdown);
+                await (KindOf(work)?.After(shutdown) ?? Task.CompletedTask);
             }
         }
-        catch (OperationCanceledException) when (over.IsCancellationRequested)
+        catch (OperationCanceledException) when (shutdown.IsCancellationRequested)
         {
             // The work is resumed after the daemon restarts.
         }
@@ -75,34 +75,34 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memor
         finally
         {
             _running.TryRemove(work.Id, out _);
-            life.Dispose();
+            lifetime.Dispose();
         }
     }
 
-    private async Task<(WorkState State, string Detail)> DoAsync(WorkAsk ask, CancellationToken cancel)
+    private async Task<(WorkState State, string Detail)> DoAsync(WorkRequest request, CancellationToken cancel)
     {
         try
         {
-            if (ask is { IsAgain: false, Work.Stop: true })
+            if (request is { IsResumed: false, Work.Stop: true })
             {
                 return (WorkState.Failed, "it was cancelled before it started");
             }
 
-            var kind = KindOf(ask.Work) ?? throw new WorkException($"this node's version of pryvd does not support '{ask.Work.Action}'");
-            return (WorkState.Done, await kind.Do(ask, cancel));
+            var kind = KindOf(request.Work) ?? throw new WorkException($"this node's version of pryvd does not support '{request.Work.Action}'");
+            return (WorkState.Done, await kind.Do(request, cancel));
         }
-        catch (OperationCanceledException) when (cancel.IsCancellationRequested && !ask.Over.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancel.IsCancellationRequested && !request.Shutdown.IsCancellationRequested)
         {
             return (WorkState.Failed, "it was cancelled");
         }
-        catch (Exception failure) when (!ask.Over.IsCancellationRequested)
+        catch (Exception failure) when (!request.Shutdown.IsCancellationRequested)
         {
             if (failure is not (WorkException or IOException or UnauthorizedAccessException or DriverException or RpcException))
             {
-                log.LogError(failure, "Job {Job} ({Kind}) has failed on this node", ask.Job.Id, ask.Job.Kind);
+                log.LogError(failure, "Job {Job} ({Kind}) has failed on this node", request.Job.Id, request.Job.Kind);
             }
 
-            return (failure is WorkException { IsLost: true } ? WorkState.Lost : WorkState.Failed, failure is RpcException rpc ? LostCall.Reason(rpc) : failure.Message);
+            return (failure is WorkException { IsLost: true } ? WorkState.Lost : WorkState.Failed, failure is RpcException rpc ? ConnectionFailure.Reason(rpc) : failure.Message);
         }
     }
 
@@ -112,12 +112,12 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memor
     /// Records the state of the work on disk, keeping the boot id from its first start. Retries until the write succeeds, because
     /// a full disk is freed eventually.
     /// </summary>
-    private async Task KeepAsync(JobWork work, WorkState state, string detail, CancellationToken over)
+    private async Task PersistAsync(JobWork work, WorkState state, string detail, CancellationToken shutdown)
     {
-        var next = new WorkMemory.Begun(work.Id, memory.Find(work.Id)?.Boot ?? boot, state, Clip.To(detail, Job.MaxMessage));
+        var next = new WorkJournal.StartedWork(work.Id, memory.Find(work.Id)?.Boot ?? bootId, state, Clip.To(detail, Job.MaxMessage));
         while (next != memory.Find(work.Id))
         {
-            over.ThrowIfCancellationRequested();
+            shutdown.ThrowIfCancellationRequested();
             try
             {
                 memory.Put(next);
@@ -125,16 +125,16 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memor
             catch (Exception failure)
             {
                 log.LogWarning("Could not record the result of a job's work in local.db; retrying: {Reason}", failure.Message);
-                await Task.Delay(Pause, over);
+                await Task.Delay(RetryDelay, shutdown);
             }
         }
     }
 
-    private static void End(CancellationTokenSource life)
+    private static void Cancel(CancellationTokenSource lifetime)
     {
         try
         {
-            life.Cancel();
+            lifetime.Cancel();
         }
         catch (ObjectDisposedException)
         {

@@ -14,7 +14,7 @@ namespace Pryvd.Operations.Work;
 /// <param name="folder">The copy.</param>
 /// <param name="checkedList">The file that lists the files found equal. Temporary files are created beside it.</param>
 /// <param name="source">The node with the originals.</param>
-internal sealed class ContentCheck(IDriver? driver, string folder, string checkedList, SourceWords source)
+internal sealed class ContentCheck(IDriver? driver, string folder, string checkedList, SourceReader source)
 {
     /// <summary>The name of the stream that serves <see cref="FileDigests"/>.</summary>
     public const string Stream = "home-digests";
@@ -35,7 +35,7 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
 
     private static readonly TimeSpan SelectTimeout = TimeSpan.FromHours(12);
 
-    /// <inheritdoc cref="HomeCopy.Without"/>
+    /// <inheritdoc cref="HomeCopy.Excludes"/>
     public IReadOnlyList<string> Without { get; init; } = [];
 
     private string Request => $"{checkedList}.request";
@@ -120,13 +120,13 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
     {
         if (names.Length > 1)
         {
-            using var inner = folder.Enter(names[0]);
+            using var inner = folder.OpenFolder(names[0]);
             Invalidate(inner ?? throw new IOException("A folder of the copy vanished while it was verified."), names[1..]);
             return;
         }
 
         using var file = folder.Read(names[0]);
-        if (file is not null && (DiskFolder.LookAt(file).Links > 1 || DiskCalls.SetTimes(file, StaleTimes) != 0))
+        if (file is not null && (DiskFolder.StatHandle(file).Links > 1 || DiskCalls.SetTimes(file, StaleTimes) != 0))
         {
             folder.Remove(names[0], isFolder: false);
         }
@@ -145,7 +145,7 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
             Driver = driver,
             Timeout = SelectTimeout,
             MaxOutput = 500,
-            KeepsErrors = true,
+            IncludesStderr = true,
         };
         var end = await command.RunAsync(cancel);
         if (end.ExitCode != 0)

@@ -13,46 +13,46 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
 {
     private const int BufferBytes = 256 << 10;
 
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(5);
 
     /// <param name="isLive">Whether files may change while they are copied.</param>
-    /// <param name="patience">How long to retry after a lost connection.</param>
+    /// <param name="retryTimeout">How long to retry after a lost connection.</param>
     /// <exception cref="WorkException">A file cannot be copied, or the source node is unreachable for too long.</exception>
-    public async Task RunAsync(bool isLive, TimeSpan patience, CancellationToken cancel)
+    public async Task RunAsync(bool isLive, TimeSpan retryTimeout, CancellationToken cancel)
     {
-        using var room = new RoomWatch(copy.Folder, cancel);
+        using var freeSpace = new FreeSpaceGuard(copy.Folder, cancel);
         try
         {
-            await CompleteAsync(isLive, patience, room.Token);
+            await CompleteAsync(isLive, retryTimeout, freeSpace.Token);
         }
-        catch (OperationCanceledException) when (room.Refusal is not null)
+        catch (OperationCanceledException) when (freeSpace.AbortReason is not null)
         {
-            throw new WorkException(room.Refusal);
+            throw new WorkException(freeSpace.AbortReason);
         }
     }
 
-    private async Task CompleteAsync(bool isLive, TimeSpan patience, CancellationToken cancel)
+    private async Task CompleteAsync(bool isLive, TimeSpan retryTimeout, CancellationToken cancel)
     {
-        var (pause, lostAt, failures) = (FirstPause, 0L, new List<string>());
+        var (backoff, lostAt, failures) = (InitialBackoff, 0L, new List<string>());
         while (true)
         {
             var end = await AttemptAsync(isLive, cancel);
             failures.AddRange(end.IsLost ? [] : [end.Reason]);
-            if (end.IsComplete(isLive) || (isLive && end.IsDisturbed && IsByChance(failures)))
+            if (end.IsComplete(isLive) || (isLive && end.MayBeConcurrentChange && AreTransient(failures)))
             {
                 return;
             }
 
             lostAt = lostAt == 0 ? Stopwatch.GetTimestamp() : lostAt;
-            if (!end.MayGoOn(isLive) || failures.Count == SourceEnd.MostFailures || (patience != Timeout.InfiniteTimeSpan && Stopwatch.GetElapsedTime(lostAt) > patience))
+            if (!end.IsRetryable(isLive) || failures.Count == SourceResult.MaxFailures || (retryTimeout != Timeout.InfiniteTimeSpan && Stopwatch.GetElapsedTime(lostAt) > retryTimeout))
             {
                 throw new WorkException(end.Reason);
             }
 
-            progress.Say($"interrupted; the copy resumes when {source.Name} answers: {end.Reason}");
-            await Task.Delay(pause, cancel);
-            pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
+            progress.Report($"interrupted; the copy resumes when {source.Name} answers: {end.Reason}");
+            await Task.Delay(backoff, cancel);
+            backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
         }
     }
 
@@ -60,80 +60,80 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
     /// If files change constantly, every pass is disturbed and the next one catches up. The same error every time, however, is a
     /// real failure.
     /// </summary>
-    private static bool IsByChance(List<string> failures) => failures.Count == SourceEnd.MostFailures && failures.Distinct(StringComparer.Ordinal).Count() > 1;
+    private static bool AreTransient(List<string> failures) => failures.Count == SourceResult.MaxFailures && failures.Distinct(StringComparer.Ordinal).Count() > 1;
 
     /// <summary>
     /// An old rsync corrupts files that it updates sparsely (<see cref="Rsync.CanUpdateSparselyAsync"/>), so its last run over
     /// existing files is never sparse. A sparse run before it creates the holes, if there is time for that.
     /// </summary>
-    private async Task<CopyEnd> AttemptAsync(bool isLive, CancellationToken cancel)
+    private async Task<RsyncResult> AttemptAsync(bool isLive, CancellationToken cancel)
     {
         var isEmpty = !Directory.Exists(copy.Folder) || !Directory.EnumerateFileSystemEntries(copy.Folder).Any();
-        if (isEmpty || await Rsync.CanUpdateSparselyAsync(copy.Program, cancel))
+        if (isEmpty || await Rsync.CanUpdateSparselyAsync(copy.Executable, cancel))
         {
-            return await OnceAsync(copy, cancel);
+            return await RunOnceAsync(copy, cancel);
         }
 
         if (isLive)
         {
-            var sparse = await OnceAsync(copy with { SetsTimes = false }, cancel);
-            if (!sparse.IsComplete(isLive) && !sparse.IsDisturbed)
+            var sparse = await RunOnceAsync(copy with { SetsTimes = false }, cancel);
+            if (!sparse.IsComplete(isLive) && !sparse.MayBeConcurrentChange)
             {
                 return sparse;
             }
         }
 
-        return await OnceAsync(copy with { IsSparse = false }, cancel);
+        return await RunOnceAsync(copy with { IsSparse = false }, cancel);
     }
 
     /// <summary>
     /// Rsync talks to the source node through two pipes. That node's error describes a lost connection better than rsync's own.
     /// </summary>
-    private async Task<CopyEnd> OnceAsync(HomeCopy run, CancellationToken cancel)
+    private async Task<RsyncResult> RunOnceAsync(HomeCopy run, CancellationToken cancel)
     {
         await using var up = new AnonymousPipeServerStream(PipeDirection.In);
         await using var down = new AnonymousPipeServerStream(PipeDirection.Out);
-        var command = run.Command(JoinedProgram.PathOf(up), JoinedProgram.PathOf(down));
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var heard = new Pipe();
-        var joining = source.JoinAsync(HomeCopy.Module, up, heard.Writer.AsStream(), life.Token);
-        var passing = PassOnAsync(heard.Reader.AsStream(), down, life);
-        var end = await RunAsync(command, life.Token, cancel);
+        var command = run.Command(PipedProcess.PathOf(up), PipedProcess.PathOf(down));
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var received = new Pipe();
+        var remote = source.ConnectAsync(HomeCopy.Module, up, received.Writer.AsStream(), lifetime.Token);
+        var forwarding = ForwardAsync(received.Reader.AsStream(), down, lifetime);
+        var end = await RunAsync(command, lifetime.Token, cancel);
         up.DisposeLocalCopyOfClientHandle();
         down.DisposeLocalCopyOfClientHandle();
-        await life.CancelAsync();
-        await passing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return new CopyEnd(end, await joining, source.Name);
+        await lifetime.CancelAsync();
+        await forwarding.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return new RsyncResult(end, await remote, source.Name);
     }
 
     /// <summary>The source always sends something, if only keep-alives. If it sends nothing, its rsync is hung.</summary>
-    private async Task PassOnAsync(Stream heard, Stream down, CancellationTokenSource life)
+    private async Task ForwardAsync(Stream received, Stream down, CancellationTokenSource lifetime)
     {
         await using (down)
         {
             var buffer = new byte[BufferBytes];
-            for (int read; (read = await heard.ReadAsync(buffer, life.Token)) > 0;)
+            for (int read; (read = await received.ReadAsync(buffer, lifetime.Token)) > 0;)
             {
-                life.CancelAfter(copy.Patience);
-                await down.WriteAsync(buffer.AsMemory(0, read), life.Token);
+                lifetime.CancelAfter(copy.IdleTimeout);
+                await down.WriteAsync(buffer.AsMemory(0, read), lifetime.Token);
             }
         }
     }
 
     /// <summary>If the guard exits, rsync dies with it. The next guard can run it again.</summary>
-    private async Task<JoinedEnd> RunAsync(BoundedCommand command, CancellationToken life, CancellationToken cancel)
+    private async Task<PipedProcessExit> RunAsync(BoundedCommand command, CancellationToken lifetime, CancellationToken cancel)
     {
         try
         {
-            return await new JoinedProgram(command, driver).RunAsync((_, _) => Task.CompletedTask, progress.FollowAsync, life);
+            return await new PipedProcess(command, driver).RunAsync((_, _) => Task.CompletedTask, progress.FollowAsync, lifetime);
         }
         catch (DriverException lost)
         {
-            return new JoinedEnd(null, lost.Message);
+            return new PipedProcessExit(null, lost.Message);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            return new JoinedEnd(null, string.Create(CultureInfo.InvariantCulture, $"rsync on {source.Name} has sent nothing for {copy.Patience.TotalSeconds:0} s"));
+            return new PipedProcessExit(null, string.Create(CultureInfo.InvariantCulture, $"rsync on {source.Name} has sent nothing for {copy.IdleTimeout.TotalSeconds:0} s"));
         }
     }
 }

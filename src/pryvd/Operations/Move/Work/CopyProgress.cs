@@ -12,13 +12,13 @@ namespace Pryvd.Operations.Work;
 internal sealed partial class CopyProgress(string folder, TimeProvider clock) : IDisposable
 {
     private const long LogBytes = 1 << 20;
-    private const int MostLine = 4_096;
-    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Later = TimeSpan.FromSeconds(15);
+    private const int MaxLineLength = 4_096;
+    private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(15);
 
     private readonly InstanceLog _log = new(folder, LogBytes, files: 2);
-    private long _saidAt;
-    private int _said = -1;
+    private long _reportedAt;
+    private int _reportedPercent = -1;
 
     /// <param name="output">The output of rsync with --info=progress2.</param>
     public async Task FollowAsync(Stream output, CancellationToken cancel)
@@ -31,10 +31,10 @@ internal sealed partial class CopyProgress(string folder, TimeProvider clock) : 
             {
                 if (c is '\r' or '\n')
                 {
-                    Take(line.ToString());
+                    HandleLine(line.ToString());
                     line.Clear();
                 }
-                else if (line.Length < MostLine)
+                else if (line.Length < MaxLineLength)
                 {
                     line.Append(c);
                 }
@@ -43,29 +43,29 @@ internal sealed partial class CopyProgress(string folder, TimeProvider clock) : 
     }
 
     /// <summary>Also receives each reported line.</summary>
-    public Action<string>? Heard { get; init; }
+    public Action<string>? OnLine { get; init; }
 
-    public void Say(string text)
+    public void Report(string text)
     {
-        Heard?.Invoke(text);
+        OnLine?.Invoke(text);
         _log.Add("stdout", Encoding.UTF8.GetBytes(text), clock.GetUtcNow());
         _log.Flush(clock.GetUtcNow());
-        _saidAt = clock.GetTimestamp();
+        _reportedAt = clock.GetTimestamp();
     }
 
     public void Dispose() => _log.Dispose();
 
     /// <summary>Converts a line of rsync's output into a progress line. Returns null if it contains no progress.</summary>
-    public static (int Percent, string Text)? Read(string line) => Progress().Match(line) is { Success: true } match
+    public static (int Percent, string Text)? ParseLine(string line) => Progress().Match(line) is { Success: true } match
         ? (int.Parse(match.Groups[2].ValueSpan, CultureInfo.InvariantCulture), $"{match.Groups[2]} %, {match.Groups[1]} bytes, {match.Groups[3]}, {match.Groups[4]} left")
         : null;
 
-    private void Take(string line)
+    private void HandleLine(string line)
     {
-        if (Read(line) is { Percent: > 0 } now && clock.GetElapsedTime(_saidAt) is var passed && (passed >= Later || (passed >= Soon && now.Percent != _said)))
+        if (ParseLine(line) is { Percent: > 0 } now && clock.GetElapsedTime(_reportedAt) is var elapsed && (elapsed >= MaxInterval || (elapsed >= MinInterval && now.Percent != _reportedPercent)))
         {
-            _said = now.Percent;
-            Say(now.Text);
+            _reportedPercent = now.Percent;
+            Report(now.Text);
         }
     }
 

@@ -41,7 +41,7 @@ internal static class FileDigests
         using var root = DiskFolder.Open(folder);
         using var records = ReadRecords(input).GetEnumerator();
         var isLive = !records.MoveNext() || records.Current != Stopped;
-        var device = DiskFolder.LookAt(root.Handle).Device;
+        var device = DiskFolder.StatHandle(root.Handle).Device;
         var writer = new BufferedStream(output, BlockBytes);
         var flushedAt = Stopwatch.GetTimestamp();
         while (records.MoveNext())
@@ -67,7 +67,7 @@ internal static class FileDigests
             // Only the file system of the folder is flushed before a copy, so on others a mapped write may not show in ctime.
             bool IsAsListed(SafeFileHandle open)
             {
-                var entry = DiskFolder.LookAt(open);
+                var entry = DiskFolder.StatHandle(open);
                 return entry.IsFile && (!isLive || (entry.Device == device && HasStamp(entry, inode, changed)));
             }
         }
@@ -91,7 +91,7 @@ internal static class FileDigests
     /// <param name="beforeBlock">Called before each block is read. It may throw to cancel.</param>
     public static string Compute(SafeFileHandle file, Action beforeBlock)
     {
-        var entry = DiskFolder.LookAt(file);
+        var entry = DiskFolder.StatHandle(file);
         var hash = new XxHash128();
         var buffer = new byte[Math.Min(BlockBytes, entry.Length)];
         Span<byte> position = stackalloc byte[sizeof(long)];

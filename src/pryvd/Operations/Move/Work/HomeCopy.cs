@@ -3,9 +3,9 @@ using Pryvd.Agent.Runner;
 namespace Pryvd.Operations.Work;
 
 /// <summary>One rsync run that synchronizes a folder on this node with the home of an instance on another node.</summary>
-/// <param name="Program">Path of rsync.</param>
+/// <param name="Executable">Path of rsync.</param>
 /// <param name="Folder">The destination, which is not a home yet.</param>
-internal sealed record HomeCopy(string Program, string Folder)
+internal sealed record HomeCopy(string Executable, string Folder)
 {
     /// <summary>Name of the stream and rsync module that serve the data.</summary>
     public const string Module = "home";
@@ -16,7 +16,7 @@ internal sealed record HomeCopy(string Program, string Folder)
     /// <summary>Name of the stream that reports the size of the home.</summary>
     public const string Size = "home-size";
 
-    private static readonly TimeSpan Longest = TimeSpan.FromDays(20);
+    private static readonly TimeSpan MaxRunTime = TimeSpan.FromDays(20);
 
     /// <summary>Bandwidth limit in bytes per second, or 0 for no limit.</summary>
     public long Limit { get; init; }
@@ -26,13 +26,13 @@ internal sealed record HomeCopy(string Program, string Folder)
     /// changes. A silent rsync is hung: for example, it opened a file that has been replaced by a named pipe and waits for a
     /// writer.
     /// </summary>
-    public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(5);
+    public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>Paths that are copied by other means, relative to the folder and with a leading slash.</summary>
-    public IReadOnlyList<string> Without { get; init; } = [];
+    public IReadOnlyList<string> Excludes { get; init; } = [];
 
     /// <summary>A file of null-terminated rsync patterns for the only paths to copy, or null to copy everything.</summary>
-    public string? Only { get; init; }
+    public string? IncludeFile { get; init; }
 
     /// <summary>Whether runs of zeros become holes.</summary>
     public bool IsSparse { get; init; } = true;
@@ -48,12 +48,12 @@ internal sealed record HomeCopy(string Program, string Folder)
     /// <param name="down">Path of the pipe from the source node to rsync.</param>
     public BoundedCommand Command(string up, string down) => new(
         [
-            Program, "--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--delete", "--inplace", "--no-whole-file", "--modify-window=-1",
-            "--no-inc-recursive", "--info=progress2", "--blocking-io", $"--timeout={Patience.TotalSeconds}", .. Limit > 0 ? [$"--bwlimit={Math.Max(1, Limit / 1024)}"] : Array.Empty<string>(),
+            Executable, "--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--delete", "--inplace", "--no-whole-file", "--modify-window=-1",
+            "--no-inc-recursive", "--info=progress2", "--blocking-io", $"--timeout={IdleTimeout.TotalSeconds}", .. Limit > 0 ? [$"--bwlimit={Math.Max(1, Limit / 1024)}"] : Array.Empty<string>(),
             IsSparse ? "--sparse" : "--no-sparse", SetsTimes ? "--times" : "--no-times",
-            .. Without.Select(path => $"--exclude={path}"),
-            .. Only is null ? Array.Empty<string>() : ["--from0", $"--include-from={Only}", "--exclude=*"],
+            .. Excludes.Select(path => $"--exclude={path}"),
+            .. IncludeFile is null ? Array.Empty<string>() : ["--from0", $"--include-from={IncludeFile}", "--exclude=*"],
             $"--rsh=/bin/sh -c 'exec 3<&0 2>/dev/null; cat <&3 >{up} & exec cat <{down}'", $"node::{Module}/", $"{Folder}/",
         ],
-        new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C", ["HOME"] = "/root" }, "/") { Timeout = Longest };
+        new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C", ["HOME"] = "/root" }, "/") { Timeout = MaxRunTime };
 }

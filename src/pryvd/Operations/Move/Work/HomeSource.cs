@@ -11,33 +11,33 @@ internal sealed class HomeSource(ClusterSession session, Node node, Func<string,
 {
     public string Name => node.Name;
 
-    public async Task<SourceEnd> JoinAsync(string what, Stream up, Stream down, CancellationToken cancel)
+    public async Task<SourceResult> ConnectAsync(string what, Stream up, Stream down, CancellationToken cancel)
     {
         try
         {
-            using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            using var call = session.Channels.Streams(node.Id.Value, node.Address).Join(cancellationToken: life.Token);
-            await call.RequestStream.WriteAsync(new StreamPiece { Opening = open(what) }, life.Token);
-            var sending = SendAsync(up, call.RequestStream, life.Token);
-            var end = await StreamCopy.ReceiveAsync(call.ResponseStream, down, life.Token);
+            using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+            using var call = session.Channels.Streams(node.Id.Value, node.Address).Join(cancellationToken: lifetime.Token);
+            await call.RequestStream.WriteAsync(new StreamPiece { Opening = open(what) }, lifetime.Token);
+            var sending = SendAsync(up, call.RequestStream, lifetime.Token);
+            var end = await StreamCopy.ReceiveAsync(call.ResponseStream, down, lifetime.Token);
 
             // Close this first: a local process that waits for more data would keep the other stream open forever.
             await down.DisposeAsync();
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return end is null ? Broken("the stream closed before its process exited") : new SourceEnd(null, end);
+            return end is null ? ConnectionLost("the stream closed before its process exited") : new SourceResult(null, end);
         }
         catch (RpcException lost)
         {
-            return new SourceEnd(lost, null);
+            return new SourceResult(lost, null);
         }
         catch (IOException lost)
         {
-            return Broken(lost.Message);
+            return ConnectionLost(lost.Message);
         }
         catch (OperationCanceledException)
         {
-            return new SourceEnd(null, null);
+            return new SourceResult(null, null);
         }
         finally
         {
@@ -46,11 +46,11 @@ internal sealed class HomeSource(ClusterSession session, Node node, Func<string,
         }
     }
 
-    private static SourceEnd Broken(string why) => new(new RpcException(new Status(StatusCode.Unavailable, why)), null);
+    private static SourceResult ConnectionLost(string reason) => new(new RpcException(new Status(StatusCode.Unavailable, reason)), null);
 
     private static async Task SendAsync(Stream up, IClientStreamWriter<StreamPiece> to, CancellationToken cancel)
     {
-        await StreamCopy.SendAsync(up, piece => to.WriteAsync(piece, cancel), cancel);
+        await StreamCopy.SendAsync(up, chunk => to.WriteAsync(chunk, cancel), cancel);
         await to.CompleteAsync();
     }
 }

@@ -9,27 +9,27 @@ internal interface IHomeSource
     string Name { get; }
 
     /// <summary>Connects two local streams to a process on the source node until that process exits.</summary>
-    /// <param name="what">The stream name, as defined in <see cref="HomeCopy"/>.</param>
+    /// <param name="streamName">The stream name, as defined in <see cref="HomeCopy"/>.</param>
     /// <param name="up">The process's input.</param>
     /// <param name="down">Receives the process's output and is closed when the process exits.</param>
     /// <param name="cancel">Stops the process.</param>
-    Task<SourceEnd> JoinAsync(string what, Stream up, Stream down, CancellationToken cancel);
+    Task<SourceResult> ConnectAsync(string streamName, Stream up, Stream down, CancellationToken cancel);
 }
 
 /// <summary>The result of a process on the source node.</summary>
-/// <param name="Lost">The error that left the result unknown. Null if the process exited or was cancelled.</param>
-/// <param name="Program">The exit status, or null if the process did not exit by itself.</param>
-internal sealed record SourceEnd(RpcException? Lost, StreamEnd? Program)
+/// <param name="Failure">The error that left the result unknown. Null if the process exited or was cancelled.</param>
+/// <param name="Exit">The exit status, or null if the process did not exit by itself.</param>
+internal sealed record SourceResult(RpcException? Failure, StreamEnd? Exit)
 {
     /// <summary>Number of failed attempts after which the work fails.</summary>
-    public const int MostFailures = 4;
+    public const int MaxFailures = 4;
 
     /// <summary>
     /// Whether the connection broke or the node is down, as opposed to a process that hung or could not be run.
     /// </summary>
-    public bool IsAway => Lost is { StatusCode: not StatusCode.Aborted } && !IsRefused;
+    public bool IsUnreachable => Failure is { StatusCode: not StatusCode.Aborted } && !IsRefused;
 
     /// <summary>Whether the node rejected the request. Other failures are worth retrying.</summary>
     public bool IsRefused =>
-        Lost?.StatusCode is StatusCode.FailedPrecondition or StatusCode.NotFound or StatusCode.Unimplemented or StatusCode.PermissionDenied or StatusCode.InvalidArgument;
+        Failure?.StatusCode is StatusCode.FailedPrecondition or StatusCode.NotFound or StatusCode.Unimplemented or StatusCode.PermissionDenied or StatusCode.InvalidArgument;
 }

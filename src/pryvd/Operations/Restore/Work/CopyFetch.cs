@@ -12,7 +12,7 @@ using Node = Pryvd.Model.Node;
 namespace Pryvd.Operations.Work;
 
 /// <summary>Brings a copy from the catalogue of any node beside the home of an instance. The copy itself is not changed.</summary>
-internal sealed class CopyFetch(AgentParts parts)
+internal sealed class CopyFetch(AgentContext parts)
 {
     private const string StreamPrefix = "copy-";
 
@@ -23,13 +23,13 @@ internal sealed class CopyFetch(AgentParts parts)
 
     /// <summary>The streams that <see cref="TransferAsync"/> needs on the other node.</summary>
     /// <param name="offer">Checks the request and returns the folder to serve.</param>
-    public static IReadOnlyList<StreamKind> StreamsOf(string prefix, Func<StreamAsk, OfferedHome> offer) =>
+    public static IReadOnlyList<StreamKind> StreamsOf(string prefix, Func<StreamRequest, HomeSourceCommands> offer) =>
     [
         new(prefix + HomeCopy.Module, (ask, cancel) =>
-            Task.Run(() => offer(ask).Data(Rsync.Find(ask.Parts.Self.Name), isLive: false), cancel)),
+            Task.Run(() => offer(ask).Data(Rsync.Find(ask.Context.Self.Name), isLive: false), cancel)),
         new(prefix + HomeCopy.Size, (ask, cancel) => Task.Run(() => offer(ask).Size(), cancel)),
         new(prefix + HomeCopy.Files, (ask, cancel) => Task.Run(() => offer(ask).Files(), cancel)),
-        new(prefix + ContentCheck.Stream, (ask, cancel) => Task.Run(() => offer(ask).Digests(GuardLauncher.OwnProgram), cancel)),
+        new(prefix + ContentCheck.Stream, (ask, cancel) => Task.Run(() => offer(ask).Digests(GuardLauncher.OwnCommand), cancel)),
     ];
 
     /// <returns>Where the data came from, for the message of the job.</returns>
@@ -42,7 +42,7 @@ internal sealed class CopyFetch(AgentParts parts)
             return CopyLocalAsync(job, local, instance, cancel);
         }
 
-        return parts.Session.Store.Read().State.Nodes.Find(source.Node) is { IsGone: false } node
+        return parts.Session.Store.Read().State.Nodes.Find(source.Node) is { IsRemoved: false } node
             ? TransferAsync(job, node, StreamPrefix, instance, cancel)
             : throw new WorkException($"the node with copy {source.Id} was removed from the cluster");
     }
@@ -51,12 +51,12 @@ internal sealed class CopyFetch(AgentParts parts)
     public async Task<string> CopyLocalAsync(Job job, string from, InstanceId instance, CancellationToken cancel)
     {
         var paths = parts.Self.Paths;
-        var folder = paths.Arriving(instance, job.Id);
+        var folder = paths.Staging(instance, job.Id);
         await Task.Run(() => CopyStore.Delete(folder), cancel);
-        CopiedHome.Begin(paths, instance, job.Id);
-        var source = new FolderSource(parts.Self.Name, new OfferedHome(from, Settings: ""));
-        await new CopiedFiles(parts.Driver, folder, paths.CopyLists(instance, job.Id), new SourceWords(source, progress: null))
-            .CopyOnceAsync(stop => LocalCopy.MakeAsync(parts.Driver, from, folder, stop), ReconnectTimeout, cancel);
+        CopiedHome.CreateStaging(paths, instance, job.Id);
+        var source = new FolderSource(parts.Self.Name, new HomeSourceCommands(from, ConfigPath: ""));
+        await new ChangedFileTracker(parts.Driver, folder, paths.CopyLists(instance, job.Id), new SourceReader(source, progress: null))
+            .CopyOnceAsync(stop => LocalCopy.CopyAsync(parts.Driver, from, folder, stop), ReconnectTimeout, cancel);
         CopiedHome.Delete(paths, instance, job.Id);
         return $"from node {parts.Self.Name}";
     }
@@ -72,24 +72,24 @@ internal sealed class CopyFetch(AgentParts parts)
         using var progress = new CopyProgress(paths.LogsOf(Model.Jobs.JobWork.RunOf(job.Id)), TimeProvider.System);
 
         // The instance's user owns each file as soon as it arrives, so the files go to a folder that only root can enter.
-        var closed = CopiedHome.Begin(paths, instance, job.Id);
+        var closed = CopiedHome.CreateStaging(paths, instance, job.Id);
         if (!Directory.Exists(closed))
         {
-            await CopyRoom.RequireAsync(new SourceWords(source, progress), paths.Homes, copies: 1, cancel);
+            await CopySpaceCheck.RequireAsync(new SourceReader(source, progress), paths.Homes, copies: 1, cancel);
             DurableFile.CreateFolder(closed);
         }
 
         var pass = new CopyPass(parts.Driver, new HomeCopy(Rsync.Find(parts.Self.Name), closed), progress, source);
-        await new CopiedFiles(parts.Driver, closed, paths.CopyLists(instance, job.Id), new SourceWords(source, progress))
+        await new ChangedFileTracker(parts.Driver, closed, paths.CopyLists(instance, job.Id), new SourceReader(source, progress))
             .CopyOnceAsync(stop => pass.RunAsync(isLive: false, ReconnectTimeout, stop), ReconnectTimeout, cancel);
-        CopyStore.Rename(closed, paths.Arriving(instance, job.Id));
+        CopyStore.Rename(closed, paths.Staging(instance, job.Id));
         CopiedHome.Delete(paths, instance, job.Id);
         return $"from node {from.Name}";
     }
 
-    private static OfferedHome Offer(StreamAsk ask)
+    private static HomeSourceCommands Offer(StreamRequest ask)
     {
-        var self = ask.Parts.Self;
+        var self = ask.Context.Self;
         if (RestoreJob.SourceOf(ask.Job) is not { } source
             || source.Node != self.Node
             || JobRules.InstanceOf(ask.Job.Subjects[0]) is not { } instance
@@ -98,12 +98,12 @@ internal sealed class CopyFetch(AgentParts parts)
             throw Errors.Conflict($"Job {ask.Job.Id} does not restore a copy from node {self.Name} to node {ask.Caller}.");
         }
 
-        var folder = Find(ask.Parts, source, instance) ?? throw Errors.Conflict($"Node {self.Name} no longer has copy {source.Id}.");
-        return new OfferedHome(folder, $"{self.Paths.Data}/rsync-home.conf");
+        var folder = Find(ask.Context, source, instance) ?? throw Errors.Conflict($"Node {self.Name} no longer has copy {source.Id}.");
+        return new HomeSourceCommands(folder, $"{self.Paths.Data}/rsync-home.conf");
     }
 
     /// <summary>The absolute path of the data. Null unless the copy is a good copy of this instance.</summary>
-    private static string? Find(AgentParts parts, CopySource source, InstanceId instance)
+    private static string? Find(AgentContext parts, CopySource source, InstanceId instance)
     {
         var found = CopyCatalog.Of(parts.Session).Scan()
             .FirstOrDefault(copy => copy.Id == source.Id && copy.Instance?.First == instance.First && CopyPolicy.IsGood(copy));

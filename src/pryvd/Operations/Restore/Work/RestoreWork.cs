@@ -8,77 +8,77 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>This node's part of a restore (S5): fetches the backup next to the home and swaps the two.</summary>
-internal sealed class RestoreWork(AgentParts parts, BackupPrograms programs)
+internal sealed class RestoreWork(AgentContext context, BackupProcessRunner backupRunner)
 {
-    private readonly FormerUsers _former = FormerUsers.Of(parts);
+    private readonly RemovedUserCleaner _removedUsers = RemovedUserCleaner.Create(context);
 
-    public IEnumerable<WorkKind> Kinds => [programs.KindOf(JobWork.Fetch, FetchAsync), new(JobWork.Put, PutAsync)];
+    public IEnumerable<WorkKind> Kinds => [backupRunner.KindOf(JobWork.Fetch, FetchAsync), new(JobWork.Put, SwapAsync)];
 
-    private async Task<string> FetchAsync(WorkAsk ask, CancellationToken cancel)
+    private async Task<string> FetchAsync(WorkRequest request, CancellationToken cancel)
     {
-        var words = ask.Work.Command.Split(' ');
-        var held = programs.Held(words[0]);
-        if (MountedHome.Problem(parts.Self.Paths.Home(held.Instance)) is { } mounted)
+        var arguments = request.Work.Command.Split(' ');
+        var assignment = backupRunner.RequireLocalAssignment(arguments[0]);
+        if (MountedHome.FindError(context.Self.Paths.Home(assignment.Instance)) is { } mounted)
         {
             throw new WorkException(mounted);
         }
 
-        var folder = parts.Self.Paths.Arriving(held.Instance, ask.Job.Id);
-        var order = new SaveOrder("/", new BackupOrder { Action = BackupOrder.Fetch, Copy = words[^1], Target = folder });
-        var said = RestoreJob.SourceOf(ask.Job) switch
+        var folder = context.Self.Paths.Staging(assignment.Instance, request.Job.Id);
+        var order = new PreparedBackup("/", new BackupTaskSpec { Action = BackupTaskSpec.Fetch, Copy = arguments[^1], Target = folder });
+        var summary = RestoreJob.SourceOf(request.Job) switch
         {
-            { } source => await new CopyFetch(parts).RunAsync(ask.Job, source, held.Instance, cancel),
-            _ when words[^1] == RestoreJob.Kept => await new KeptFetch(parts).RunAsync(ask.Job, held, cancel),
-            _ => await programs.RunAsync(ask, _ => Task.FromResult(order), cancel),
+            { } source => await new CopyFetch(context).RunAsync(request.Job, source, assignment.Instance, cancel),
+            _ when arguments[^1] == RestoreJob.PreUpdate => await new PreUpdateFetcher(context).RunAsync(request.Job, assignment, cancel),
+            _ => await backupRunner.RunAsync(request, _ => Task.FromResult(order), cancel),
         };
-        var problem = await CheckAsync(held, folder, cancel)
-            ?? (ask.Job.Kind != RestoreJob.Verification.Name && _former.Check(held, HomeMarker.Read(folder)).Problem is { Length: > 0 } people ? $"{people}. Choose a newer backup, or get its files with --to FOLDER" : "");
-        return problem.Length > 0 ? throw new WorkException($"{said}; {problem}") : said;
+        var error = await CheckAsync(assignment, folder, cancel)
+            ?? (request.Job.Kind != RestoreJob.Verification.Name && _removedUsers.Check(assignment, HomeMarker.Read(folder)).Problem is { Length: > 0 } usersError ? $"{usersError}. Choose a newer backup, or get its files with --to FOLDER" : "");
+        return error.Length > 0 ? throw new WorkException($"{summary}; {error}") : summary;
     }
 
     /// <summary>
     /// Checks that the backup belongs to this instance and that its component can use it. Returns an error or null.
     /// </summary>
-    private async Task<string?> CheckAsync(Assignment held, string folder, CancellationToken cancel)
+    private async Task<string?> CheckAsync(Assignment assignment, string folder, CancellationToken cancel)
     {
-        if (HomeMarker.Read(folder) is not { } marker || !InstanceId.TryParse(marker.Instance, out var owner) || owner.First != held.Instance.First)
+        if (HomeMarker.Read(folder) is not { } marker || !InstanceId.TryParse(marker.Instance, out var owner) || owner.First != assignment.Instance.First)
         {
-            return $"it is not the data of {held.Instance.First}";
+            return $"it is not the data of {assignment.Instance.First}";
         }
 
         // The backup may have been taken on another node, with other owner ids.
-        await Task.Run(() => ArrivedOwners.Settle(folder, held), cancel);
+        await Task.Run(() => OwnershipMapper.Remap(folder, assignment), cancel);
 
         // A hook that runs in a container cannot see this folder.
-        var checking = PartOrders.OfHook(held, HookNames.CheckRestore);
-        if (!held.Spec.Hooks.ContainsKey(HookNames.CheckRestore) || checking.Spec.Image is not null)
+        var hookAssignment = PartAssignments.ForHook(assignment, HookNames.CheckRestore);
+        if (!assignment.Spec.Hooks.ContainsKey(HookNames.CheckRestore) || hookAssignment.Spec.Image is not null)
         {
             return null;
         }
 
-        UserAccount.Give(folder, held.Spec);
-        var there = new Dictionary<string, string> { [InstanceVariables.Data] = folder + AgentPaths.PlaceOf(checking) };
-        return (await parts.Hooks.RunAsync(held, HookNames.CheckRestore, there, readsOutput: false, cancel)).Problem;
+        UserAccount.ChownToComponentUser(folder, assignment.Spec);
+        var environment = new Dictionary<string, string> { [InstanceVariables.Data] = folder + AgentPaths.SubfolderOf(hookAssignment) };
+        return (await context.Hooks.RunAsync(assignment, HookNames.CheckRestore, environment, readsOutput: false, cancel)).Error;
     }
 
-    private Task<string> PutAsync(WorkAsk ask, CancellationToken cancel) => Task.Run(() =>
+    private Task<string> SwapAsync(WorkRequest request, CancellationToken cancel) => Task.Run(() =>
     {
-        var homes = new RestoredHomes(parts.Self.Paths, parts.Session.ClusterId);
-        var words = ask.Work.Command.Split(' ');
-        var held = (InstanceId.TryParse(words[^1], out var instance) ? parts.Session.Store.Read().State.Running.Assignments.Find(instance) : null) ?? throw new WorkException($"{words[^1]} is no longer on this node");
-        switch (words[0])
+        var homes = new HomeSwapper(context.Self.Paths, context.Session.ClusterId);
+        var arguments = request.Work.Command.Split(' ');
+        var assignment = (InstanceId.TryParse(arguments[^1], out var instance) ? context.Session.Store.Read().State.Running.Assignments.Find(instance) : null) ?? throw new WorkException($"{arguments[^1]} is no longer on this node");
+        switch (arguments[0])
         {
             case RestoreJob.Back:
-                return homes.TakeBack(held, ask.Job.Id, parts.Session.Time.Now) is { } aside ? $"The data it had in the meantime is kept for a day in {Path.GetRelativePath(parts.Self.Paths.Data, aside)} on {parts.Self.Name}" : "";
+                return homes.RollBack(assignment, request.Job.Id, context.Session.Time.Now) is { } aside ? $"The data it had in the meantime is kept for a day in {Path.GetRelativePath(context.Self.Paths.Data, aside)} on {context.Self.Name}" : "";
             case RestoreJob.Empty:
-                homes.Empty(held, ask.Job.Id, parts.Session.Time.Now);
+                homes.Empty(assignment, request.Job.Id, context.Session.Time.Now);
                 break;
             default:
                 // Update the current home first, because a rollback may bring it back.
-                _former.TrySettle(held.Instance);
-                homes.Put(held, ask.Job.Id, parts.Session.Time.Now);
-                return !held.Spec.Hooks.ContainsKey(HookNames.Delete) && _former.In(held.Instance) is { Count: > 0 } former ? FormerUsers.Undeleted(held, former)
-                    : _former.Check(held, HomeMarker.Read(parts.Self.Paths.Home(held.Instance))).Notice;
+                _removedUsers.TryMarkClean(assignment.Instance);
+                homes.Put(assignment, request.Job.Id, context.Session.Time.Now);
+                return !assignment.Spec.Hooks.ContainsKey(HookNames.Delete) && _removedUsers.FindInHome(assignment.Instance) is { Count: > 0 } removedUsers ? RemovedUserCleaner.ManualDeletionMessage(assignment, removedUsers)
+                    : _removedUsers.Check(assignment, HomeMarker.Read(context.Self.Paths.Home(assignment.Instance))).Notice;
         }
 
         return "";

@@ -10,40 +10,40 @@ namespace Pryvd.Operations.Work;
 /// <param name="isService">Whether systemd runs this daemon and will therefore start it again after the reboot.</param>
 internal sealed class Reboot(IDriver driver, bool isService)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SystemctlTimeout = TimeSpan.FromSeconds(30);
     private static readonly Dictionary<string, string> Variables = new() { ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin" };
 
     /// <summary>
     /// Changes with every boot. This also holds in a container, which shares the kernel's boot id with other containers.
     /// </summary>
-    public static string BootMark { get; } = string.Create(CultureInfo.InvariantCulture, $"{ProcessTable.BootId}.{ProcessTable.Find(1)?.StartTicks}");
+    public static string BootIdentity { get; } = string.Create(CultureInfo.InvariantCulture, $"{ProcessTable.BootId}.{ProcessTable.Find(1)?.StartTicks}");
 
-    public WorkKind Kind => new(JobWork.Reboot, (ask, _) => RunAsync(ask));
+    public WorkKind Kind => new(JobWork.Reboot, (request, _) => RunAsync(request));
 
     /// <summary>
     /// The reboot kills this daemon, and the next one detects that the machine has restarted. A reboot cannot be undone, so
     /// cancelling the job waits for it.
     /// </summary>
-    private async Task<string> RunAsync(WorkAsk ask)
+    private async Task<string> RunAsync(WorkRequest request)
     {
-        if (!ask.IsAgain)
+        if (!request.IsResumed)
         {
-            await BeginAsync(ask.Over);
+            await TriggerAsync(request.Shutdown);
         }
 
-        await Task.Delay(ask.IsAfterBoot ? TimeSpan.Zero : Timeout.InfiniteTimeSpan, ask.Over);
+        await Task.Delay(request.IsAfterBoot ? TimeSpan.Zero : Timeout.InfiniteTimeSpan, request.Shutdown);
         return "the machine was restarted";
     }
 
-    private async Task BeginAsync(CancellationToken cancel)
+    private async Task TriggerAsync(CancellationToken cancel)
     {
         if (!isService)
         {
             throw new WorkException("the daemon is not a systemd service here, so nothing would start it after a reboot; reboot the machine manually");
         }
 
-        var program = ProgramPath.Find("systemctl", "/", Variables["PATH"]);
-        var outcome = await new BoundedCommand([program, "reboot"], Variables, "/") { Driver = driver, Timeout = Patience, MaxOutput = 4_096 }.RunAsync(cancel);
+        var systemctl = ExecutablePath.Find("systemctl", "/", Variables["PATH"]);
+        var outcome = await new BoundedCommand([systemctl, "reboot"], Variables, "/") { Driver = driver, Timeout = SystemctlTimeout, MaxOutput = 4_096 }.RunAsync(cancel);
         if (outcome.ExitCode != 0)
         {
             throw new WorkException($"'systemctl reboot' failed{(outcome.ExitCode is { } code ? $" with exit code {code}" : " to finish in time")}");

@@ -14,19 +14,19 @@ internal static class FileBlocks
     /// <summary>The page size that databases typically write.</summary>
     private const int BlockBytes = 8 << 10;
 
-    private const int PieceBytes = 1 << 20;
+    private const int ChunkBytes = 1 << 20;
 
     /// <summary>Returns the hash of each block.</summary>
     /// <param name="file">A file that is not being written to.</param>
-    public static ulong[] Of(SafeFileHandle file, CancellationToken cancel)
+    public static ulong[] Hash(SafeFileHandle file, CancellationToken cancel)
     {
         var length = RandomAccess.GetLength(file);
         var hashes = new ulong[(length + BlockBytes - 1) / BlockBytes];
-        EachPiece(file, length, (at, piece) =>
+        ForEachChunk(file, length, (at, chunk) =>
         {
-            for (var offset = 0; offset < piece.Length; offset += BlockBytes)
+            for (var offset = 0; offset < chunk.Length; offset += BlockBytes)
             {
-                hashes[(at + offset) / BlockBytes] = HashAt(piece.Span, offset);
+                hashes[(at + offset) / BlockBytes] = HashAt(chunk.Span, offset);
             }
         }, cancel);
         return hashes;
@@ -34,24 +34,24 @@ internal static class FileBlocks
 
     /// <summary>Finds the blocks that differ from another file.</summary>
     /// <param name="file">The file to read. Concurrent writes show up in the next comparison.</param>
-    /// <param name="known">The block hashes of the other file.</param>
+    /// <param name="otherHashes">The block hashes of the other file.</param>
     /// <param name="changed">Receives the offset and content of each differing range, from several threads. Zero blocks beyond
     /// the end of the other file do not count as different.</param>
     /// <returns>The hashes of this file, which the other file has too once the differences are applied.</returns>
-    public static ulong[] Compare(SafeFileHandle file, long length, ulong[] known, Action<long, ReadOnlyMemory<byte>> changed, CancellationToken cancel)
+    public static ulong[] Compare(SafeFileHandle file, long length, ulong[] otherHashes, Action<long, ReadOnlyMemory<byte>> changed, CancellationToken cancel)
     {
         var hashes = new ulong[(length + BlockBytes - 1) / BlockBytes];
-        EachPiece(file, length, (at, piece) =>
+        ForEachChunk(file, length, (at, chunk) =>
         {
             var from = -1;
-            for (var offset = 0; offset < piece.Length; offset += BlockBytes)
+            for (var offset = 0; offset < chunk.Length; offset += BlockBytes)
             {
                 var number = (at + offset) / BlockBytes;
-                hashes[number] = HashAt(piece.Span, offset);
-                var isSame = number < known.Length ? known[number] == hashes[number] : IsZero(BlockAt(piece.Span, offset));
+                hashes[number] = HashAt(chunk.Span, offset);
+                var isSame = number < otherHashes.Length ? otherHashes[number] == hashes[number] : IsZero(BlockAt(chunk.Span, offset));
                 if (isSame && from >= 0)
                 {
-                    changed(at + from, piece[from..offset]);
+                    changed(at + from, chunk[from..offset]);
                 }
 
                 if (isSame)
@@ -66,7 +66,7 @@ internal static class FileBlocks
 
             if (from >= 0)
             {
-                changed(at + from, piece[from..]);
+                changed(at + from, chunk[from..]);
             }
         }, cancel);
         return hashes;
@@ -79,7 +79,7 @@ internal static class FileBlocks
         for (var offset = 0; offset < blocks.Length; offset += BlockBytes)
         {
             var block = BlockAt(blocks, offset);
-            if (!IsZero(block) || Libc.Allocate((int)file.DangerousGetHandle(), Libc.MakeHole, at + offset, block.Length) != 0)
+            if (!IsZero(block) || Libc.Allocate((int)file.DangerousGetHandle(), Libc.PunchHole, at + offset, block.Length) != 0)
             {
                 RandomAccess.Write(file, block, at + offset);
             }
@@ -88,18 +88,18 @@ internal static class FileBlocks
 
     private static bool IsZero(ReadOnlySpan<byte> block) => !block.ContainsAnyExcept((byte)0);
 
-    private static ReadOnlySpan<byte> BlockAt(ReadOnlySpan<byte> piece, int offset) => piece[offset..Math.Min(piece.Length, offset + BlockBytes)];
+    private static ReadOnlySpan<byte> BlockAt(ReadOnlySpan<byte> chunk, int offset) => chunk[offset..Math.Min(chunk.Length, offset + BlockBytes)];
 
-    private static ulong HashAt(ReadOnlySpan<byte> piece, int offset) => XxHash3.HashToUInt64(BlockAt(piece, offset));
+    private static ulong HashAt(ReadOnlySpan<byte> chunk, int offset) => XxHash3.HashToUInt64(BlockAt(chunk, offset));
 
-    private static void EachPiece(SafeFileHandle file, long length, Action<long, ReadOnlyMemory<byte>> look, CancellationToken cancel)
+    private static void ForEachChunk(SafeFileHandle file, long length, Action<long, ReadOnlyMemory<byte>> visit, CancellationToken cancel)
     {
         try
         {
-            Parallel.For(0L, (length + PieceBytes - 1) / PieceBytes, new ParallelOptions { CancellationToken = cancel }, () => new byte[PieceBytes], (number, _, buffer) =>
+            Parallel.For(0L, (length + ChunkBytes - 1) / ChunkBytes, new ParallelOptions { CancellationToken = cancel }, () => new byte[ChunkBytes], (number, _, buffer) =>
             {
-                var at = number * PieceBytes;
-                look(at, buffer.AsMemory(0, Read(file, buffer.AsSpan(0, (int)Math.Min(PieceBytes, length - at)), at)));
+                var at = number * ChunkBytes;
+                visit(at, buffer.AsMemory(0, Read(file, buffer.AsSpan(0, (int)Math.Min(ChunkBytes, length - at)), at)));
                 return buffer;
             }, _ => { });
         }

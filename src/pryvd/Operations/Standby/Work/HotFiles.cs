@@ -20,53 +20,53 @@ internal sealed class HotFiles : IAsyncDisposable
     public const string Name = "standby-blocks";
 
     /// <summary>Minimum size of a file that is synchronized this way.</summary>
-    public const long Large = 16 << 20;
+    public const long MinFileBytes = 16 << 20;
 
     /// <summary>Rsync is fast enough if the large files total less than this multiple of the minimum size.</summary>
-    private const int Worthwhile = 8;
+    private const int MinTotalFactor = 8;
 
     /// <summary>
     /// Maximum number of catch-up passes while the instance runs. Passes are repeated until one takes no longer than
-    /// <see cref="Short"/>.
+    /// <see cref="TargetPassTime"/>.
     /// </summary>
-    private const int MostTimes = 4;
+    private const int MaxCatchUpPasses = 4;
 
-    private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan TargetPassTime = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
     /// A block header holds the file's number, the offset and the length. If the length is zero, the offset is the file's length,
     /// and the modification time follows.
     /// </summary>
-    private const int HeadBytes = 16;
+    private const int HeaderBytes = 16;
 
     private readonly Pipe _up = new();
     private readonly Pipe _down = new();
-    private readonly CancellationTokenSource _life = new();
+    private readonly CancellationTokenSource _lifetime = new();
     private readonly List<string> _names;
     private readonly string _tree;
-    private readonly Task<SourceEnd> _joined;
+    private readonly Task<SourceResult> _remote;
     private readonly Stream _to;
     private readonly Stream _from;
 
     private HotFiles(IHomeSource source, string tree, List<string> names)
     {
         (_tree, _names, _to, _from) = (tree, names, _up.Writer.AsStream(), _down.Reader.AsStream());
-        _joined = JoinAsync(source);
+        _remote = ConnectAsync(source);
     }
 
     /// <summary>Whether the large changed files of a copy are so big that rsync would take too long.</summary>
-    public static bool AreIn(string tree, IEnumerable<string> names, long large) => Find(tree, names, large).Bytes >= Worthwhile * large;
+    public static bool IsWorthUsing(string tree, IEnumerable<string> names, long minFileBytes) => Find(tree, names, minFileBytes).Bytes >= MinTotalFactor * minFileBytes;
 
     /// <summary>Sends the block hashes to the source and catches up.</summary>
     /// <param name="source">The node that has the home.</param>
     /// <param name="tree">The local copy of the home.</param>
     /// <param name="names">Recently changed files, encoded with one character per byte.</param>
-    /// <param name="large">Smaller files are left to rsync.</param>
+    /// <param name="minFileBytes">Smaller files are left to rsync.</param>
     /// <returns>Null if this is not worthwhile or not possible. Rsync then copies everything.</returns>
-    public static async Task<HotFiles?> BeginAsync(IHomeSource source, string tree, IEnumerable<string> names, long large, CancellationToken cancel)
+    public static async Task<HotFiles?> StartAsync(IHomeSource source, string tree, IEnumerable<string> names, long minFileBytes, CancellationToken cancel)
     {
-        var (hot, bytes) = Find(tree, names, large);
-        if (bytes < Worthwhile * large)
+        var (hot, bytes) = Find(tree, names, minFileBytes);
+        if (bytes < MinTotalFactor * minFileBytes)
         {
             return null;
         }
@@ -74,7 +74,7 @@ internal sealed class HotFiles : IAsyncDisposable
         var files = new HotFiles(source, tree, hot);
         try
         {
-            await files.TellAsync(cancel);
+            await files.SendHashesAsync(cancel);
             await files.CatchUpAsync(cancel);
             return files;
         }
@@ -91,23 +91,23 @@ internal sealed class HotFiles : IAsyncDisposable
     }
 
     /// <summary>Closes the pipe when the source exits, so that writers do not block.</summary>
-    private async Task<SourceEnd> JoinAsync(IHomeSource source)
+    private async Task<SourceResult> ConnectAsync(IHomeSource source)
     {
         var read = _up.Reader.AsStream();
         await using (read)
         {
-            return await source.JoinAsync(Name, read, _down.Writer.AsStream(), _life.Token);
+            return await source.ConnectAsync(Name, read, _down.Writer.AsStream(), _lifetime.Token);
         }
     }
 
     private async Task CatchUpAsync(CancellationToken cancel)
     {
         var all = _names.ToHashSet(StringComparer.Ordinal);
-        for (var (times, took) = (0, TimeSpan.MaxValue); times < MostTimes && took > Short; times++)
+        for (var (passes, took) = (0, TimeSpan.MaxValue); passes < MaxCatchUpPasses && took > TargetPassTime; passes++)
         {
-            var began = Stopwatch.GetTimestamp();
+            var startedAt = Stopwatch.GetTimestamp();
             await UpdateAsync(all, cancel);
-            took = Stopwatch.GetElapsedTime(began);
+            took = Stopwatch.GetElapsedTime(startedAt);
         }
     }
 
@@ -125,19 +125,19 @@ internal sealed class HotFiles : IAsyncDisposable
         var open = new Dictionary<int, SafeFileHandle?>();
         try
         {
-            int[] asked = [numbers.Length, .. numbers];
-            await _to.WriteAsync(MemoryMarshal.AsBytes(asked.AsSpan()).ToArray(), cancel);
+            int[] request = [numbers.Length, .. numbers];
+            await _to.WriteAsync(MemoryMarshal.AsBytes(request.AsSpan()).ToArray(), cancel);
             await _to.FlushAsync(cancel);
-            var head = new byte[HeadBytes];
-            while (await NumberAsync(head, cancel) is var number and not HotSource.End)
+            var header = new byte[HeaderBytes];
+            while (await ReadInt32Async(header, cancel) is var number and not HotSource.End)
             {
-                await _from.ReadExactlyAsync(head.AsMemory(sizeof(int)), cancel);
+                await _from.ReadExactlyAsync(header.AsMemory(sizeof(int)), cancel);
                 if (!open.TryGetValue(number, out var file))
                 {
-                    open[number] = file = HotSource.Open(root, _names[number].Split('/'), isWritten: true);
+                    open[number] = file = HotSource.Open(root, _names[number].Split('/'), forWriting: true);
                 }
 
-                await TakeAsync(file, BinaryPrimitives.ReadInt64LittleEndian(head.AsSpan(sizeof(int))), BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(sizeof(int) + sizeof(long))), cancel);
+                await ApplyRecordAsync(file, BinaryPrimitives.ReadInt64LittleEndian(header.AsSpan(sizeof(int))), BinaryPrimitives.ReadInt32LittleEndian(header.AsSpan(sizeof(int) + sizeof(long))), cancel);
             }
         }
         catch (IOException)
@@ -152,37 +152,37 @@ internal sealed class HotFiles : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _life.CancelAsync();
+        await _lifetime.CancelAsync();
         await _up.Writer.CompleteAsync();
         await _down.Reader.CompleteAsync();
-        await ((Task)_joined).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _life.Dispose();
+        await ((Task)_remote).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _lifetime.Dispose();
     }
 
-    private static (List<string> Names, long Bytes) Find(string tree, IEnumerable<string> names, long large)
+    private static (List<string> Names, long Bytes) Find(string tree, IEnumerable<string> names, long minFileBytes)
     {
         using var root = DiskFolder.Open(tree);
         var (found, bytes) = (new List<string>(), 0L);
         foreach (var name in names)
         {
             using var file = HotSource.Open(root, name.Split('/'));
-            if (file is not null && DiskFolder.LookAt(file) is { IsFile: true, Links: 1 } seen && seen.Length >= large)
+            if (file is not null && DiskFolder.StatHandle(file) is { IsFile: true, Links: 1 } stat && stat.Length >= minFileBytes)
             {
                 found.Add(name);
-                bytes += seen.Length;
+                bytes += stat.Length;
             }
         }
 
         return (found, bytes);
     }
 
-    private async Task TellAsync(CancellationToken cancel)
+    private async Task SendHashesAsync(CancellationToken cancel)
     {
         using var root = DiskFolder.Open(_tree);
         foreach (var name in _names)
         {
             using var file = HotSource.Open(root, name.Split('/')) ?? throw new IOException($"{name} no longer exists.");
-            var hashes = await Task.Run(() => FileBlocks.Of(file, cancel), cancel);
+            var hashes = await Task.Run(() => FileBlocks.Hash(file, cancel), cancel);
             var path = Encoding.Latin1.GetBytes(name);
             await _to.WriteAsync((byte[])[.. BitConverter.GetBytes(path.Length), .. path, .. BitConverter.GetBytes(hashes.Length)], cancel);
             await _to.WriteAsync(MemoryMarshal.AsBytes(hashes.AsSpan()).ToArray(), cancel);
@@ -190,10 +190,10 @@ internal sealed class HotFiles : IAsyncDisposable
 
         await _to.WriteAsync(BitConverter.GetBytes(HotSource.End), cancel);
         await _to.FlushAsync(cancel);
-        _ = await NumberAsync(new byte[sizeof(int)], cancel);
+        _ = await ReadInt32Async(new byte[sizeof(int)], cancel);
     }
 
-    private async Task<int> NumberAsync(byte[] buffer, CancellationToken cancel)
+    private async Task<int> ReadInt32Async(byte[] buffer, CancellationToken cancel)
     {
         await _from.ReadExactlyAsync(buffer.AsMemory(0, sizeof(int)), cancel);
         return BinaryPrimitives.ReadInt32LittleEndian(buffer);
@@ -202,7 +202,7 @@ internal sealed class HotFiles : IAsyncDisposable
     /// <param name="file">Null if the file no longer exists.</param>
     /// <param name="at">The offset of the block, or the length of the file if the block length is zero.</param>
     /// <param name="length">The length of the block.</param>
-    private async Task TakeAsync(SafeFileHandle? file, long at, int length, CancellationToken cancel)
+    private async Task ApplyRecordAsync(SafeFileHandle? file, long at, int length, CancellationToken cancel)
     {
         const long nanosPerSecond = 1_000_000_000;
         var content = new byte[length == 0 ? sizeof(long) : length];

@@ -23,10 +23,10 @@ internal sealed class HotSource(string home, Stream from, Stream to)
     public const int End = -1;
 
     private const int BufferBytes = 1 << 20;
-    private const int MostPath = 4_096;
+    private const int MaxPathBytes = 4_096;
 
     /// <summary>Enough for a file of 2 TiB.</summary>
-    private const int MostHashes = 1 << 28;
+    private const int MaxHashes = 1 << 28;
 
     private readonly Lock _gate = new();
 
@@ -38,22 +38,22 @@ internal sealed class HotSource(string home, Stream from, Stream to)
         var files = new List<(string Path, ulong[] Known)>();
         for (int length; (length = reader.ReadInt32()) != End;)
         {
-            files.Add((Encoding.Latin1.GetString(reader.ReadBytes(Within(length, MostPath))), HashesFrom(reader)));
+            files.Add((Encoding.Latin1.GetString(reader.ReadBytes(CheckLength(length, MaxPathBytes))), ReadHashes(reader)));
         }
 
         writer.Write(End);
         writer.Flush();
         using var root = DiskFolder.Open(home);
-        foreach (var asked in Asked(reader))
+        foreach (var requested in ReadRequests(reader))
         {
-            asked.ForEach(number => files[number] = (files[number].Path, Send(writer, root, number, files[number], cancel)));
+            requested.ForEach(number => files[number] = (files[number].Path, Send(writer, root, number, files[number], cancel)));
             writer.Write(End);
             writer.Flush();
         }
     }
 
     /// <summary>Reads requests until the other node closes the stream.</summary>
-    private static IEnumerable<List<int>> Asked(BinaryReader reader)
+    private static IEnumerable<List<int>> ReadRequests(BinaryReader reader)
     {
         while (true)
         {
@@ -71,11 +71,11 @@ internal sealed class HotSource(string home, Stream from, Stream to)
         }
     }
 
-    private static int Within(int length, int most) => length >= 0 && length <= most ? length : throw new InvalidDataException($"{length} exceeds the maximum of {most}.");
+    private static int CheckLength(int length, int max) => length >= 0 && length <= max ? length : throw new InvalidDataException($"{length} exceeds the maximum of {max}.");
 
-    private static ulong[] HashesFrom(BinaryReader reader)
+    private static ulong[] ReadHashes(BinaryReader reader)
     {
-        var hashes = new ulong[Within(reader.ReadInt32(), MostHashes)];
+        var hashes = new ulong[CheckLength(reader.ReadInt32(), MaxHashes)];
         for (var number = 0; number < hashes.Length; number++)
         {
             hashes[number] = reader.ReadUInt64();
@@ -89,12 +89,12 @@ internal sealed class HotSource(string home, Stream from, Stream to)
     private ulong[] Send(BinaryWriter writer, DiskFolder root, int number, (string Path, ulong[] Known) copy, CancellationToken cancel)
     {
         using var file = Open(root, copy.Path.Split('/'));
-        if (file is null || DiskFolder.LookAt(file) is not { IsFile: true, Links: 1 } seen)
+        if (file is null || DiskFolder.StatHandle(file) is not { IsFile: true, Links: 1 } stat)
         {
             return copy.Known;
         }
 
-        var hashes = FileBlocks.Compare(file, seen.Length, copy.Known, (at, blocks) =>
+        var hashes = FileBlocks.Compare(file, stat.Length, copy.Known, (at, blocks) =>
         {
             lock (_gate)
             {
@@ -107,34 +107,34 @@ internal sealed class HotSource(string home, Stream from, Stream to)
 
         // The final record of a file holds its length and modification time.
         writer.Write(number);
-        writer.Write(seen.Length);
+        writer.Write(stat.Length);
         writer.Write(0);
-        writer.Write(seen.Written);
+        writer.Write(stat.Written);
         return hashes;
     }
 
     /// <summary>Opens a file below a folder. Neither a link nor '..' can lead outside the folder.</summary>
     /// <param name="names">The path segments, ending with the file name.</param>
-    /// <param name="isWritten">Whether to open the file for writing as well.</param>
+    /// <param name="forWriting">Whether to open the file for writing as well.</param>
     /// <returns>Null if there is no such file.</returns>
-    public static SafeFileHandle? Open(DiskFolder folder, ReadOnlySpan<string> names, bool isWritten = false)
+    public static SafeFileHandle? Open(DiskFolder folder, ReadOnlySpan<string> names, bool forWriting = false)
     {
         if (names[0] is "" or "." or "..")
         {
-            return names.Length > 1 && names[0] == "." ? Open(folder, names[1..], isWritten) : null;
+            return names.Length > 1 && names[0] == "." ? Open(folder, names[1..], forWriting) : null;
         }
 
         if (names.Length == 1)
         {
-            if (folder.Look(names[0]) is not { IsFile: true })
+            if (folder.Stat(names[0]) is not { IsFile: true })
             {
                 return null;
             }
 
-            return isWritten ? folder.Write(names[0], isNew: false) : folder.Read(names[0]);
+            return forWriting ? folder.Write(names[0], isNew: false) : folder.Read(names[0]);
         }
 
-        using var inner = folder.Enter(names[0]);
-        return inner is null ? null : Open(inner, names[1..], isWritten);
+        using var inner = folder.OpenFolder(names[0]);
+        return inner is null ? null : Open(inner, names[1..], forWriting);
     }
 }

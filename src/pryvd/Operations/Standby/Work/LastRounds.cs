@@ -28,7 +28,7 @@ internal static class LastRounds
 
     /// <summary>Runs on the node that shuts down, after its instances have stopped. Failures are logged.</summary>
     /// <param name="extendTimeout">Tells the service manager how long this may take.</param>
-    public static async Task RunAsync(AgentParts parts, Action<TimeSpan> extendTimeout)
+    public static async Task RunAsync(AgentContext parts, Action<TimeSpan> extendTimeout)
     {
         var assignments = parts.Session.Store.Read().State.Running.Assignments.On(parts.Self.Node)
             .Where(assignment => assignment.Standby is not null).ToList();
@@ -43,46 +43,46 @@ internal static class LastRounds
         {
             if (await RequestAsync(parts, assignment, timeout.Token) is { } error)
             {
-                parts.Session.Parts.Logger.LogWarning(
+                parts.Session.Context.Logger.LogWarning(
                     "The standby of {Instance} lacks the last writes before the shutdown: {Error}", assignment.Instance, error);
             }
         });
     }
 
     /// <returns>The error, or null if the round succeeded.</returns>
-    private static async Task<string?> RequestAsync(AgentParts parts, Assignment assignment, CancellationToken cancel)
+    private static async Task<string?> RequestAsync(AgentContext parts, Assignment assignment, CancellationToken cancel)
     {
         for (var attempt = 1; ; attempt++)
         {
-            if (parts.Session.Store.Read().State.Nodes.Find(assignment.Standby!.Value) is not { IsGone: false, IsSilent: false } node)
+            if (parts.Session.Store.Read().State.Nodes.Find(assignment.Standby!.Value) is not { IsRemoved: false, IsUnresponsive: false } node)
             {
                 return "its node is down";
             }
 
             var standby = new HomeSource(parts.Session, node, what => new StreamOpening { What = what, Replica = $"{assignment.Instance}" });
-            var end = await standby.JoinAsync(StreamName, Stream.Null, Stream.Null, cancel);
-            if (end.Program is not null)
+            var end = await standby.ConnectAsync(StreamName, Stream.Null, Stream.Null, cancel);
+            if (end.Exit is not null)
             {
                 return null;
             }
 
-            if (cancel.IsCancellationRequested || end.Lost is null)
+            if (cancel.IsCancellationRequested || end.Failure is null)
             {
-                return $"the round did not finish within {JobText.Time(ShutdownTimeout)}";
+                return $"the round did not finish within {JobMessages.Time(ShutdownTimeout)}";
             }
 
             if (attempt == MaxAttempts)
             {
-                return LostCall.Reason(end.Lost);
+                return ConnectionFailure.Reason(end.Failure);
             }
 
             await Task.Delay(RetryDelay, CancellationToken.None);
         }
     }
 
-    private static async Task<BoundedCommand> ServeAsync(StreamAsk ask, CancellationToken cancel)
+    private static async Task<BoundedCommand> ServeAsync(StreamRequest ask, CancellationToken cancel)
     {
-        var self = ask.Parts.Self;
+        var self = ask.Context.Self;
         var assignment = InstanceId.TryParse(ask.Opening.Replica, out var instance) ? ask.State.Running.Assignments.Find(instance) : null;
         if (assignment is null || assignment.Node != ask.Caller || assignment.Standby != self.Node)
         {
@@ -90,12 +90,12 @@ internal static class LastRounds
         }
 
         var deadline = Hosting.Deadline.In(StopTimeout);
-        while (StandbySchedule.StoppedAtMs(ask.Parts.Session.Store.Read().State, assignment) is null && !deadline.IsOver)
+        while (StandbySchedule.StoppedAtMs(ask.Context.Session.Store.Read().State, assignment) is null && !deadline.IsExpired)
         {
             await Task.Delay(PollInterval, cancel);
         }
 
-        var error = await ask.Parts.Standbys.RequestLastRound(instance).WaitAsync(cancel);
+        var error = await ask.Context.Standbys.RequestLastRound(instance).WaitAsync(cancel);
         if (error.Length > 0)
         {
             throw Errors.Conflict(error);

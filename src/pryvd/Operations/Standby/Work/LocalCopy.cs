@@ -10,7 +10,7 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal static class LocalCopy
 {
-    private static readonly TimeSpan Longest = TimeSpan.FromHours(12);
+    private static readonly TimeSpan CopyTimeout = TimeSpan.FromHours(12);
 
     /// <summary>
     /// Free space may have shrunk since it was checked. A partial copy is deleted, so that the disk does not stay full.
@@ -18,30 +18,30 @@ internal static class LocalCopy
     /// <param name="driver">Runs the command. If null, it runs as a child of this daemon.</param>
     /// <param name="to">The destination, which must not exist yet.</param>
     /// <exception cref="WorkException">The copy failed, or there is not enough free space.</exception>
-    public static async Task MakeAsync(IDriver? driver, string from, string to, CancellationToken cancel)
+    public static async Task CopyAsync(IDriver? driver, string from, string to, CancellationToken cancel)
     {
-        using var room = new RoomWatch(Path.GetDirectoryName(to)!, cancel);
-        var isWhole = false;
+        using var freeSpace = new FreeSpaceGuard(Path.GetDirectoryName(to)!, cancel);
+        var isComplete = false;
         try
         {
             var command = new BoundedCommand(["/bin/cp", "-a", "--reflink=auto", "--", from, to], new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C" }, "/")
             {
-                Driver = driver, Timeout = Longest, MaxOutput = 500, KeepsErrors = true,
+                Driver = driver, Timeout = CopyTimeout, MaxOutput = 500, IncludesStderr = true,
             };
-            var end = await command.RunAsync(room.Token);
-            isWhole = end.ExitCode == 0;
-            if (!isWhole)
+            var end = await command.RunAsync(freeSpace.Token);
+            isComplete = end.ExitCode == 0;
+            if (!isComplete)
             {
                 throw new WorkException($"{from} could not be copied: {end.Output.Trim()}");
             }
         }
-        catch (OperationCanceledException) when (room.Refusal is not null)
+        catch (OperationCanceledException) when (freeSpace.AbortReason is not null)
         {
-            throw new WorkException(room.Refusal);
+            throw new WorkException(freeSpace.AbortReason);
         }
         finally
         {
-            if (!isWhole && !cancel.IsCancellationRequested)
+            if (!isComplete && !cancel.IsCancellationRequested)
             {
                 await Task.Run(() => CopyStore.Delete(to), CancellationToken.None);
             }

@@ -12,9 +12,9 @@ internal static class NamePatterns
 
     /// <param name="names">Each name starts with <c>./</c> and ends with a null byte.</param>
     /// <returns>Patterns for the names and their parent folders, each with a leading slash.</returns>
-    public static byte[] Of(ReadOnlySpan<byte> names)
+    public static byte[] Build(ReadOnlySpan<byte> names)
     {
-        var (patterns, above) = (new MemoryStream(), new HashSet<string>(StringComparer.Ordinal));
+        var (patterns, parents) = (new MemoryStream(), new HashSet<string>(StringComparer.Ordinal));
         while (names.IndexOf((byte)0) is > 0 and var end)
         {
             var name = names[1..end];
@@ -22,7 +22,7 @@ internal static class NamePatterns
             {
                 // This pattern matches only a folder. If another kind of file has taken the name, it gets its own pattern.
                 var folder = name[..(at + slash + 1)];
-                if (above.Add(Convert.ToHexString(folder)))
+                if (parents.Add(Convert.ToHexString(folder)))
                 {
                     Write(patterns, folder);
                 }
@@ -39,14 +39,14 @@ internal static class NamePatterns
     private static void Write(MemoryStream to, ReadOnlySpan<byte> name)
     {
         var hasWildcards = name.IndexOfAny(Wildcards) >= 0;
-        foreach (var letter in name)
+        foreach (var character in name)
         {
-            if (hasWildcards && Escaped.Contains(letter))
+            if (hasWildcards && Escaped.Contains(character))
             {
                 to.WriteByte((byte)'\\');
             }
 
-            to.WriteByte(letter);
+            to.WriteByte(character);
         }
 
         to.WriteByte(0);

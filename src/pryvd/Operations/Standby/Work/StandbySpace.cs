@@ -18,12 +18,12 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
 
     /// <summary>Runs the part of a round that writes to a tree, which is neither the complete nor the pre-update one.</summary>
     /// <exception cref="WorkException">The round failed, or there is still too little space for it.</exception>
-    public async Task<WholeTree> RunAsync(string tree, Func<Task<WholeTree>> round, CancellationToken cancel)
+    public async Task<CompleteCopy> RunAsync(string tree, Func<Task<CompleteCopy>> round, CancellationToken cancel)
     {
         if (File.Exists(FullFlag) && (DateTime.UtcNow - File.GetLastWriteTimeUtc(FullFlag)).Duration() < RetryInterval)
         {
-            var home = new SourceWords(source, progress: null) { MaxWait = TimeSpan.Zero };
-            await CopyRoom.RequireAsync(home, folder.Path, copies: 1, cancel);
+            var home = new SourceReader(source, progress: null) { MaxWait = TimeSpan.Zero };
+            await CopySpaceCheck.RequireAsync(home, folder.Path, copies: 1, cancel);
         }
 
         File.Delete(FullFlag);
@@ -34,7 +34,7 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
         catch (Exception failure) when (failure is WorkException or IOException && tree == folder.Next)
         {
             // A tree that is missing could not be created from the complete one, which has the same cause.
-            if (new DriveInfo(folder.Path).AvailableFreeSpace < 2 * RoomWatch.Kept || !Directory.Exists(folder.TreeOf(tree)))
+            if (new DriveInfo(folder.Path).AvailableFreeSpace < 2 * FreeSpaceGuard.MinFreeBytes || !Directory.Exists(folder.TreeOf(tree)))
             {
                 await Task.Run(() => Discard(tree), CancellationToken.None);
             }

@@ -12,64 +12,64 @@ namespace Pryvd.Operations.Work;
 internal static class StandbyStream
 {
     /// <summary>Minimum interval between writes of the last-used timestamp when several rounds run at once.</summary>
-    private const long UsedEachMs = 500;
+    private const long LastUsedIntervalMs = 500;
 
     /// <summary>Prefix for the stream names that jobs use.</summary>
     public const string Prefix = "standby-";
 
     public static readonly IReadOnlyList<StreamKind> All =
     [
-        Of(Prefix + HomeCopy.Module, (ask, home) => home.Data(Rsync.Find(ask.Parts.Self.Name), isLive: true)),
-        Of(Prefix + HomeCopy.Size, (_, home) => home.Size()),
-        Of(Prefix + ContentCheck.Stream, (_, home) => home.Digests(GuardLauncher.OwnProgram)),
-        Of(OfferedHome.Entries, (ask, home) =>
+        Create(Prefix + HomeCopy.Module, (request, home) => home.Data(Rsync.Find(request.Context.Self.Name), isLive: true)),
+        Create(Prefix + HomeCopy.Size, (_, home) => home.Size()),
+        Create(Prefix + ContentCheck.Stream, (_, home) => home.Digests(GuardLauncher.OwnCommand)),
+        Create(HomeSourceCommands.Entries, (request, home) =>
         {
-            NoteUse(ask);
-            return home.AllEntries(isHeld: false);
+            RecordUse(request);
+            return home.AllEntries(isPaused: false);
         }),
-        Of(HotFiles.Name, (_, home) => home.Blocks(GuardLauncher.OwnProgram)),
-        new(OfferedHome.Held, HoldAsync) { IsForJobs = false },
+        Create(HotFiles.Name, (_, home) => home.Blocks(GuardLauncher.OwnCommand)),
+        new(HomeSourceCommands.PausedEntries, PauseAsync) { IsForJobs = false },
         LastRounds.Request,
     ];
 
-    private static StreamKind Of(string name, Func<StreamAsk, OfferedHome, BoundedCommand> compose) => new(name, (ask, cancel) => Task.Run(() => compose(ask, HomeOf(ask).Home), cancel)) { IsForJobs = false };
+    private static StreamKind Create(string name, Func<StreamRequest, HomeSourceCommands, BoundedCommand> buildCommand) => new(name, (request, cancel) => Task.Run(() => buildCommand(request, HomeOf(request).Home), cancel)) { IsForJobs = false };
 
     /// <summary>
     /// Pauses the instance. It resumes when the stream closes, when this daemon exits, or at the latest when the pause limit is
     /// reached.
     /// </summary>
-    private static async Task<BoundedCommand> HoldAsync(StreamAsk ask, CancellationToken cancel)
+    private static async Task<BoundedCommand> PauseAsync(StreamRequest request, CancellationToken cancel)
     {
-        var (instance, home) = HomeOf(ask);
-        var runs = await ask.Parts.Driver.ListAsync(cancel);
-        var isRunning = runs.Any(run => run.Instance.Whole == instance && run.End is null);
-        var held = await ask.Parts.Driver.HoldAsync(instance, StandbySchedule.MaxHold(ask.State, isRunning), cancel)
-            ?? throw Errors.Conflict($"The guard on node {ask.Parts.Self.Name} is older than the daemon and cannot pause {instance}. 'systemctl restart pryvd-guard' starts the new guard; running instances continue.");
-        return home.AllEntries(isHeld: true) with { Release = () => ReleaseAsync(ask, held) };
+        var (instance, home) = HomeOf(request);
+        var runs = await request.Context.Driver.ListAsync(cancel);
+        var isRunning = runs.Any(run => run.Instance.Parent == instance && run.End is null);
+        var pause = await request.Context.Driver.FreezeAsync(instance, StandbySchedule.MaxHold(request.State, isRunning), cancel)
+            ?? throw Errors.Conflict($"The guard on node {request.Context.Self.Name} is older than the daemon and cannot pause {instance}. 'systemctl restart pryvd-guard' starts the new guard; running instances continue.");
+        return home.AllEntries(isPaused: true) with { Release = () => ResumeAsync(request, pause) };
     }
 
     /// <summary>
     /// A copy counts as complete only after this disk has recorded a later time. A standby is therefore newer than a disk if its
     /// snapshot time is later.
     /// </summary>
-    private static void NoteUse(StreamAsk ask) => ask.Parts.Session.Parts.UseHomes(Math.Max(ask.Parts.Session.Time.NowMs, ask.Opening.TimeMs), UsedEachMs);
+    private static void RecordUse(StreamRequest request) => request.Context.Session.Context.RecordHomesInUse(Math.Max(request.Context.Session.Time.NowMs, request.Opening.TimeMs), LastUsedIntervalMs);
 
-    private static async Task<(int ExitCode, string LastWords)> ReleaseAsync(StreamAsk ask, HeldInstance held)
+    private static async Task<(int ExitCode, string LastWords)> ResumeAsync(StreamRequest request, FrozenInstance pause)
     {
-        var time = await held.LetGoAsync();
-        NoteUse(ask);
-        return time.Broken is { } broken ? (1, broken) : (0, ((int)time.Time.TotalMilliseconds).ToString(CultureInfo.InvariantCulture));
+        var time = await pause.ThawAsync();
+        RecordUse(request);
+        return time.Error is { } broken ? (1, broken) : (0, ((int)time.Time.TotalMilliseconds).ToString(CultureInfo.InvariantCulture));
     }
 
-    private static (InstanceId Instance, OfferedHome Home) HomeOf(StreamAsk ask)
+    private static (InstanceId Instance, HomeSourceCommands Home) HomeOf(StreamRequest request)
     {
-        var self = ask.Parts.Self;
-        if (!InstanceId.TryParse(ask.Opening.Replica, out var instance) || ask.State.Running.Assignments.Find(instance) is not { } held || held.Node != self.Node || held.Standby != ask.Caller)
+        var self = request.Context.Self;
+        if (!InstanceId.TryParse(request.Opening.Replica, out var instance) || request.State.Running.Assignments.Find(instance) is not { } assignment || assignment.Node != self.Node || assignment.Standby != request.Caller)
         {
-            throw Errors.Conflict($"Node {ask.Caller} is not the standby node of this home on node {self.Name}.");
+            throw Errors.Conflict($"Node {request.Caller} is not the standby node of this home on node {self.Name}.");
         }
 
-        if (!CopyPolicy.MayOverwriteStandby(held, ask.Caller, ask.Parts.Session.Parts.Trust.IsVerified))
+        if (!CopyPolicy.MayOverwriteStandby(assignment, request.Caller, request.Context.Session.Context.Trust.IsVerified))
         {
             throw Errors.Conflict($"Node {self.Name} has not yet verified with a leader that its disk is not an older copy.");
         }
@@ -77,7 +77,7 @@ internal static class StandbyStream
         var home = self.Paths.Home(instance);
 
         // Do not serve a lost home: the standby may be the only copy of the instance's latest writes.
-        return HomeFolders.Problem(held, home) is { } lost ? throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}")
-            : (instance, new OfferedHome(home, $"{self.Paths.Data}/rsync-home.conf"));
+        return HomeFolders.FindDataError(assignment, home) is { } lost ? throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}")
+            : (instance, new HomeSourceCommands(home, $"{self.Paths.Data}/rsync-home.conf"));
     }
 }

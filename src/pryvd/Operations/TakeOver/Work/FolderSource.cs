@@ -4,14 +4,14 @@ namespace Pryvd.Operations.Work;
 
 /// <summary>A local folder that is read in the same way as a home on another node.</summary>
 /// <param name="name">The name used in messages.</param>
-internal sealed class FolderSource(string name, OfferedHome folder) : IHomeSource
+internal sealed class FolderSource(string name, HomeSourceCommands folder) : IHomeSource
 {
     public string Name => name;
 
     /// <summary>Whether the folder is still being written to.</summary>
     public bool IsLive { get; set; } = true;
 
-    public async Task<SourceEnd> JoinAsync(string what, Stream up, Stream down, CancellationToken cancel)
+    public async Task<SourceResult> ConnectAsync(string what, Stream up, Stream down, CancellationToken cancel)
     {
         await using (down)
         {
@@ -20,27 +20,27 @@ internal sealed class FolderSource(string name, OfferedHome folder) : IHomeSourc
                 if (what == ContentCheck.Stream)
                 {
                     await Task.Run(() => FileDigests.Serve(folder.Folder, up, down, cancel), cancel);
-                    return new SourceEnd(null, new StreamEnd());
+                    return new SourceResult(null, new StreamEnd());
                 }
 
-                var program = what switch
+                var command = what switch
                 {
                     HomeCopy.Module => folder.Data(Rsync.Find("this machine"), IsLive),
                     HomeCopy.Files => folder.Files(),
                     _ => folder.Size(),
                 };
-                var end = await new JoinedProgram(program, driver: null).RunAsync(up.CopyToAsync, (output, life) => PassAsync(output, down, life), cancel);
-                return new SourceEnd(null, new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.LastWords });
+                var end = await new PipedProcess(command, driver: null).RunAsync(up.CopyToAsync, (output, token) => ForwardAsync(output, down, token), cancel);
+                return new SourceResult(null, new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.StderrTail });
             }
             catch (OperationCanceledException)
             {
-                return new SourceEnd(null, null);
+                return new SourceResult(null, null);
             }
         }
     }
 
     /// <summary>The reader exits only when its input is closed, and only then does this process's input end.</summary>
-    private static async Task PassAsync(Stream output, Stream down, CancellationToken cancel)
+    private static async Task ForwardAsync(Stream output, Stream down, CancellationToken cancel)
     {
         await output.CopyToAsync(down, cancel);
         await down.DisposeAsync();

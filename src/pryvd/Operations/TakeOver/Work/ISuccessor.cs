@@ -14,7 +14,7 @@ internal interface ISuccessor
     /// <summary>Starts the component immediately. Its home must be open.</summary>
     Task StartAsync();
 
-    Task UntilHealthyAsync();
+    Task WaitUntilHealthyAsync();
 
     /// <summary>
     /// Deletes the component if it exists, and returns once none of it runs or can start. Its home must be closed.

@@ -16,7 +16,7 @@ internal sealed record ProjectContainer(string Id, string Name, string Service, 
     /// <summary>
     /// The label in which docker compose records <c>depends_on</c>, as a comma-separated list of NAME:CONDITION:RESTART.
     /// </summary>
-    private const string NeedsLabel = "com.docker.compose.depends_on";
+    private const string DependsOnLabel = "com.docker.compose.depends_on";
 
     /// <summary>Marks a one-off container that was run next to the project.</summary>
     public const string OneOffLabel = "com.docker.compose.oneoff";
@@ -28,17 +28,17 @@ internal sealed record ProjectContainer(string Id, string Name, string Service, 
 
     /// <summary>Returns the containers of a project in the order in which compose starts them.</summary>
     /// <param name="inspected">The engine's inspect result for each container.</param>
-    public static IReadOnlyList<ProjectContainer> Of(IEnumerable<JsonElement> inspected)
+    public static IReadOnlyList<ProjectContainer> From(IEnumerable<JsonElement> inspected)
     {
         var all = inspected.OrderBy(item => item.GetProperty("Created").GetString(), StringComparer.Ordinal).ToList();
-        var needs = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
+        var dependencies = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
         foreach (var item in all)
         {
             // podman-compose does not record dependencies, but it creates them first.
-            needs.TryAdd(ServiceOf(item), LabelOf(item, NeedsLabel) is { } said ? [.. said.Split(',').Select(need => need.Split(':')[0])] : [.. needs.Keys]);
+            dependencies.TryAdd(ServiceOf(item), LabelOf(item, DependsOnLabel) is { } dependsOn ? [.. dependsOn.Split(',').Select(dependency => dependency.Split(':')[0])] : [.. dependencies.Keys]);
         }
 
-        return [.. all.Select(item => Of(item, WaveOf(ServiceOf(item), needs, needs.Count))).OrderBy(item => item.Wave)];
+        return [.. all.Select(item => From(item, WaveOf(ServiceOf(item), dependencies, dependencies.Count))).OrderBy(item => item.Wave)];
     }
 
     public static string? LabelOf(JsonElement inspected, string name) =>
@@ -46,9 +46,9 @@ internal sealed record ProjectContainer(string Id, string Name, string Service, 
 
     public static string ServiceOf(JsonElement inspected) => LabelOf(inspected, ServiceLabel) ?? "";
 
-    /// <param name="most">Limits the recursion in case of a dependency cycle.</param>
-    private static int WaveOf(string service, Dictionary<string, IReadOnlyList<string>> needs, int most) =>
-        most == 0 ? 0 : needs[service].Where(needs.ContainsKey).Select(need => WaveOf(need, needs, most - 1) + 1).DefaultIfEmpty(0).Max();
+    /// <param name="maxDepth">Limits the recursion in case of a dependency cycle.</param>
+    private static int WaveOf(string service, Dictionary<string, IReadOnlyList<string>> dependencies, int maxDepth) =>
+        maxDepth == 0 ? 0 : dependencies[service].Where(dependencies.ContainsKey).Select(dependency => WaveOf(dependency, dependencies, maxDepth - 1) + 1).DefaultIfEmpty(0).Max();
 
     /// <summary>Returns the container's restart policy.</summary>
     public static (string Name, int Retries) PolicyOf(JsonElement inspected)
@@ -87,7 +87,7 @@ internal sealed record ProjectContainer(string Id, string Name, string Service, 
 
     private static IEnumerable<JsonProperty> EntriesOf(JsonElement item, string name) => item.TryGetProperty(name, out var map) && map.ValueKind == JsonValueKind.Object ? map.EnumerateObject() : [];
 
-    private static ProjectContainer Of(JsonElement item, int wave)
+    private static ProjectContainer From(JsonElement item, int wave)
     {
         var (policy, retries) = PolicyOf(item);
         return new ProjectContainer(

@@ -9,15 +9,15 @@ namespace Pryvd.Operations.Work;
 internal sealed class ProjectEngine(Engine engine)
 {
     /// <summary>Generous, because each container has its own stop timeout, which a compose file can make long.</summary>
-    private const int StopPatienceMs = 60 * 60_000;
+    private const int StopTimeoutMs = 60 * 60_000;
 
     private const string NoRestart = "no";
 
-    private const int Missing = 404;
+    private const int NotFoundStatus = 404;
 
     /// <summary>How long containers wait for their dependencies to become healthy.</summary>
-    private static readonly TimeSpan HealthPatience = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan HealthTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     public string Path => engine.Path;
 
@@ -27,7 +27,7 @@ internal sealed class ProjectEngine(Engine engine)
     {
         var all = List();
         var own = all.Where(item => ProjectOf(item) == project).Select(Inspect).ToList();
-        var containers = ProjectContainer.Of(own);
+        var containers = ProjectContainer.From(own);
         if (!containers.Any(container => container.WasRunning))
         {
             if (own.Count > 0)
@@ -39,8 +39,8 @@ internal sealed class ProjectEngine(Engine engine)
             throw new WorkException($"No container of the compose project '{project}' runs at {engine.Path}. {(others.Count == 0 ? "No other project does either" : $"There are: {string.Join(", ", others)}; name one with --project")}.");
         }
 
-        var mounts = own.SelectMany(ProjectMount.Of).Select(mount => mount.Volume.Length == 0 ? mount : Placed(mount)).ToList();
-        RequireCalm(own);
+        var mounts = own.SelectMany(ProjectMount.FromContainer).Select(mount => mount.Volume.Length == 0 ? mount : ResolveVolume(mount)).ToList();
+        RequireRestartable(own);
         return (containers, mounts);
     }
 
@@ -57,11 +57,11 @@ internal sealed class ProjectEngine(Engine engine)
 
     /// <summary>Checks that no container outside the project writes to the folders that are copied.</summary>
     /// <exception cref="WorkException">Another container does. The message names it.</exception>
-    public void RequireAlone(string project, IReadOnlyList<ProjectFolder> folders)
+    public void RequireNoOtherWriters(string project, IReadOnlyList<ProjectFolder> folders)
     {
         foreach (var other in List().Where(item => ProjectOf(item) != project && item.GetProperty("State").GetString() == "running").Select(Inspect))
         {
-            if (ProjectMount.Of(other).FirstOrDefault(theirs => theirs.IsWritable && folders.Any(folder => folder.Source == theirs.Source)) is { } shared)
+            if (ProjectMount.FromContainer(other).FirstOrDefault(theirs => theirs.IsWritable && folders.Any(folder => folder.Source == theirs.Source)) is { } shared)
             {
                 throw new WorkException($"{other.GetProperty("Name").GetString()!.TrimStart('/')}, which is not part of the project, writes to {shared.Name} as well. Stop it first.");
             }
@@ -73,23 +73,23 @@ internal sealed class ProjectEngine(Engine engine)
     /// <exception cref="Guard.GuardException">The engine returned an error or did not answer.</exception>
     public async Task<IReadOnlyList<string>> StopAsync(IEnumerable<ProjectContainer> containers)
     {
-        var kept = new List<string>();
+        var unchanged = new List<string>();
         foreach (var wave in containers.Where(container => container.WasRunning).GroupBy(container => container.Wave).OrderByDescending(wave => wave.Key))
         {
-            kept.AddRange(wave.Where(container => container.Restart != NoRestart && !SetRestart(container, NoRestart, 0)).Select(container => container.Name));
-            await Task.WhenAll(wave.Select(container => Task.Run(() => Tell(container, "stop", StopPatienceMs))));
+            unchanged.AddRange(wave.Where(container => container.Restart != NoRestart && !SetRestart(container, NoRestart, 0)).Select(container => container.Name));
+            await Task.WhenAll(wave.Select(container => Task.Run(() => SendAction(container, "stop", StopTimeoutMs))));
         }
 
-        return kept;
+        return unchanged;
     }
 
     /// <summary>Starts the containers that were running before, with their original restart policy.</summary>
     /// <returns>Errors for individual containers. All others are running.</returns>
-    /// <exception cref="EngineSilenceException">The engine did not answer.</exception>
+    /// <exception cref="EngineUnresponsiveException">The engine did not answer.</exception>
     /// <exception cref="EngineMissingException">The engine is not running.</exception>
     public async Task<IReadOnlyList<string>> StartAsync(IReadOnlyList<ProjectContainer> containers)
     {
-        var problems = new List<string>();
+        var errors = new List<string>();
         foreach (var wave in containers.Where(container => container.WasRunning).GroupBy(container => container.Wave).OrderBy(wave => wave.Key))
         {
             foreach (var container in wave)
@@ -98,14 +98,14 @@ internal sealed class ProjectEngine(Engine engine)
                 {
                     if (container.Restart != NoRestart && !SetRestart(container, container.Restart, container.Retries))
                     {
-                        problems.Add($"{container.Name} no longer restarts automatically; fix it with: docker update --restart={container.Restart} {container.Name}");
+                        errors.Add($"{container.Name} no longer restarts automatically; fix it with: docker update --restart={container.Restart} {container.Name}");
                     }
 
-                    Tell(container, "start");
+                    SendAction(container, "start");
                 }
-                catch (EngineException refusal) when (refusal is not EngineMissingException)
+                catch (EngineException rejection) when (rejection is not EngineMissingException)
                 {
-                    problems.Add($"{container.Name} was not started: {refusal.Message}");
+                    errors.Add($"{container.Name} was not started: {rejection.Message}");
                 }
             }
 
@@ -115,27 +115,27 @@ internal sealed class ProjectEngine(Engine engine)
             }
         }
 
-        return problems;
+        return errors;
     }
 
-    private async Task UntilHealthyAsync(IEnumerable<ProjectContainer> needed)
+    private async Task UntilHealthyAsync(IEnumerable<ProjectContainer> dependencies)
     {
-        var giveUp = Hosting.Deadline.In(HealthPatience);
-        while (!giveUp.IsOver && needed.Any(IsStarting))
+        var deadline = Hosting.Deadline.In(HealthTimeout);
+        while (!deadline.IsExpired && dependencies.Any(IsStarting))
         {
-            await Task.Delay(Pace);
+            await Task.Delay(PollInterval);
         }
     }
 
     private bool IsStarting(ProjectContainer container) => engine.Find($"/containers/{container.Id}/json") is { } found
         && found.GetProperty("State").TryGetProperty("Health", out var health) && health.ValueKind == JsonValueKind.Object && health.GetProperty("Status").GetString() == "starting";
 
-    private void Tell(ProjectContainer container, string what, int? patienceMs = null)
+    private void SendAction(ProjectContainer container, string action, int? timeoutMs = null)
     {
-        using var answer = patienceMs is { } patience ? engine.Ask("POST", $"/containers/{container.Id}/{what}", patienceMs: patience) : engine.Ask("POST", $"/containers/{container.Id}/{what}");
-        if (what != "stop" || answer.Status != Missing)
+        using var answer = timeoutMs is { } timeout ? engine.Send("POST", $"/containers/{container.Id}/{action}", timeoutMs: timeout) : engine.Send("POST", $"/containers/{container.Id}/{action}");
+        if (action != "stop" || answer.Status != NotFoundStatus)
         {
-            answer.Require();
+            answer.EnsureSuccess();
         }
     }
 
@@ -143,10 +143,10 @@ internal sealed class ProjectEngine(Engine engine)
     /// <returns>Whether the container now has the policy.</returns>
     private bool SetRestart(ProjectContainer container, string policy, int retries)
     {
-        var wish = new JsonObject { ["RestartPolicy"] = new JsonObject { ["Name"] = policy, ["MaximumRetryCount"] = retries } };
+        var update = new JsonObject { ["RestartPolicy"] = new JsonObject { ["Name"] = policy, ["MaximumRetryCount"] = retries } };
         try
         {
-            engine.Post($"/containers/{container.Id}/update", System.Text.Encoding.UTF8.GetBytes(wish.ToJsonString()));
+            engine.Post($"/containers/{container.Id}/update", System.Text.Encoding.UTF8.GetBytes(update.ToJsonString()));
         }
         catch (GuardException)
         {
@@ -165,7 +165,7 @@ internal sealed class ProjectEngine(Engine engine)
         listed.GetProperty("Labels") is { ValueKind: JsonValueKind.Object } labels && labels.TryGetProperty(ProjectContainer.ProjectLabel, out var project) ? project.GetString() : null;
 
     /// <summary>The engine mounts some volumes only while a container uses them, so they would be empty after the stop.</summary>
-    private ProjectMount Placed(ProjectMount mount)
+    private ProjectMount ResolveVolume(ProjectMount mount)
     {
         var volume = engine.Find($"/volumes/{Uri.EscapeDataString(mount.Volume)}") ?? throw new WorkException($"The volume {mount.Volume} no longer exists.");
         var options = volume.TryGetProperty("Options", out var set) && set.ValueKind == JsonValueKind.Object ? set.EnumerateObject().ToDictionary(option => option.Name, option => option.Value.GetString() ?? "") : [];
@@ -175,10 +175,10 @@ internal sealed class ProjectEngine(Engine engine)
             return isFolder ? mount with { Source = options["device"] } : mount;
         }
 
-        return mount with { Obstacle = $"The engine mounts the volume {mount.Volume} only while a container uses it, so it cannot be copied after the stop. Copy it into a plain volume first." };
+        return mount with { Error = $"The engine mounts the volume {mount.Volume} only while a container uses it, so it cannot be copied after the stop. Copy it into a plain volume first." };
     }
 
-    private static void RequireCalm(List<JsonElement> containers)
+    private static void RequireRestartable(List<JsonElement> containers)
     {
         foreach (var container in containers)
         {

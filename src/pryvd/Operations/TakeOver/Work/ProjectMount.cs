@@ -10,13 +10,13 @@ namespace Pryvd.Operations.Work;
 internal sealed record ProjectMount(string Service, string Volume, string Source, string Target, bool IsWritable)
 {
     /// <summary>The reason why the mount cannot be copied, or empty if it can.</summary>
-    public string Obstacle { get; init; } = "";
+    public string Error { get; init; } = "";
 
     /// <summary>The name used in messages.</summary>
     public string Name => Volume.Length > 0 ? Volume : Source;
 
     /// <param name="container">The engine's inspect result.</param>
-    public static IEnumerable<ProjectMount> Of(JsonElement container) => container.GetProperty("Mounts").EnumerateArray()
+    public static IEnumerable<ProjectMount> FromContainer(JsonElement container) => container.GetProperty("Mounts").EnumerateArray()
         .Where(mount => mount.GetProperty("Type").GetString() is "volume" or "bind")
         .Select(mount => new ProjectMount(
             ProjectContainer.ServiceOf(container), mount.GetProperty("Type").GetString() == "volume" ? mount.GetProperty("Name").GetString()! : "",

@@ -12,7 +12,7 @@ namespace Pryvd.Operations.Work;
 /// <param name="root">The root directory of the machine.</param>
 internal sealed partial class ProjectStarters(string root)
 {
-    private const int MostBytes = 64 << 10;
+    private const int MaxFileBytes = 64 << 10;
 
     private static readonly string[] UnitFolders = ["etc/systemd/system", "usr/local/lib/systemd/system", "usr/lib/systemd/system", "lib/systemd/system"];
 
@@ -27,7 +27,7 @@ internal sealed partial class ProjectStarters(string root)
     /// <param name="folder">The folder in which compose was started, or empty if unknown.</param>
     public IReadOnlyList<string> Units(string project, string folder) =>
     [
-        .. UnitFolders.SelectMany(place => Files(place).Concat(Folders(place).Where(wants => wants.EndsWith(".wants", StringComparison.Ordinal)).SelectMany(Files)))
+        .. UnitFolders.SelectMany(location => Files(location).Concat(Folders(location).Where(wants => wants.EndsWith(".wants", StringComparison.Ordinal)).SelectMany(Files)))
             .Select(Path.GetFileName).OfType<string>().Where(name => name.EndsWith(".service", StringComparison.Ordinal) && !name.Contains("@.", StringComparison.Ordinal))
             .Distinct(StringComparer.Ordinal).Where(name => Starts(TextOf(name), project, folder)).Order(StringComparer.Ordinal),
     ];
@@ -35,7 +35,7 @@ internal sealed partial class ProjectStarters(string root)
     /// <summary>
     /// Returns the units that would restart the project as soon as it stops, because they run compose in the foreground.
     /// </summary>
-    public IEnumerable<string> Holding(IEnumerable<string> units) => units.Where(unit => TextOf(unit) is var text && Restarts().IsMatch(text) && !Detached().IsMatch(text));
+    public IEnumerable<string> RestartingUnits(IEnumerable<string> units) => units.Where(unit => TextOf(unit) is var text && Restarts().IsMatch(text) && !Detached().IsMatch(text));
 
     /// <summary>Returns the locations of crontab lines and scripts that start the project.</summary>
     /// <inheritdoc cref="Units"/>
@@ -55,8 +55,8 @@ internal sealed partial class ProjectStarters(string root)
         {
             var timer = Path.ChangeExtension(unit, ".timer");
             string[] names = UnitFolders.Any(folder => File.Exists(Path.Combine(root, folder, timer))) ? [unit, timer] : [unit];
-            yield return Systemctl(names) is { } problem
-                ? $"{unit} would start the project again, and could not be disabled: {problem}. Run 'systemctl disable {string.Join(' ', names)}'"
+            yield return Systemctl(names) is { } error
+                ? $"{unit} would start the project again, and could not be disabled: {error}. Run 'systemctl disable {string.Join(' ', names)}'"
                 : $"{string.Join(" and ", names)} started the project, and {(names.Length == 1 ? "is" : "are")} now disabled";
         }
     }
@@ -67,9 +67,9 @@ internal sealed partial class ProjectStarters(string root)
         {
             string[] arguments = [.. root == "/" ? (string[])[] : ["--root", root], "disable", .. units];
             using var process = Process.Start(new ProcessStartInfo("systemctl", arguments) { RedirectStandardError = true, RedirectStandardOutput = true })!;
-            var said = process.StandardError.ReadToEnd();
+            var stderr = process.StandardError.ReadToEnd();
             process.WaitForExit();
-            return process.ExitCode == 0 ? null : said.Trim().ReplaceLineEndings(" ");
+            return process.ExitCode == 0 ? null : stderr.Trim().ReplaceLineEndings(" ");
         }
         catch (System.ComponentModel.Win32Exception missing)
         {
@@ -93,15 +93,15 @@ internal sealed partial class ProjectStarters(string root)
         var scripts = lines.SelectMany(line => line.Split(' ', '=', '"', '\'', ';')).Where(word => word.StartsWith('/') && word.Length > 1).Distinct(StringComparer.Ordinal)
             .Select(word => Path.Combine(root, word[1..])).Where(path => !path.EndsWith(".yaml", StringComparison.Ordinal) && !path.EndsWith(".yml", StringComparison.Ordinal)).Select(path => File.Exists(path) ? Read(path) : "");
         var all = string.Join('\n', lines.Concat(scripts));
-        return Compose().IsMatch(all) && (Names(all, folder) || Regex.IsMatch(all, $@"(-p|--project-name|COMPOSE_PROJECT_NAME)[ =]*{Regex.Escape(project)}(?![\w.-])"));
+        return Compose().IsMatch(all) && (MentionsFolder(all, folder) || Regex.IsMatch(all, $@"(-p|--project-name|COMPOSE_PROJECT_NAME)[ =]*{Regex.Escape(project)}(?![\w.-])"));
     }
 
     /// <summary>Whether a text names the folder or a file in it. A folder below it may have another project.</summary>
-    private bool Names(string text, string folder) =>
+    private bool MentionsFolder(string text, string folder) =>
         folder.Length > 1 && Regex.Matches(text, $@"(?<![\w.-]){Regex.Escape(folder)}(?![\w.-])(/(?<below>[\w.@-]+)(?<deeper>/?))?").Any(match => !match.Groups["below"].Success
             || (match.Groups["deeper"].Length == 0 && !Directory.Exists(Path.Combine(root, $"{folder[1..]}/{match.Groups["below"].Value}"))));
 
-    private IEnumerable<string> FilesAt(string place) => File.Exists(Path.Combine(root, place)) ? [Path.Combine(root, place)] : Files(place);
+    private IEnumerable<string> FilesAt(string location) => File.Exists(Path.Combine(root, location)) ? [Path.Combine(root, location)] : Files(location);
 
     private IEnumerable<string> Files(string folder) => Directory.Exists(Path.Combine(root, folder)) ? Directory.EnumerateFiles(Path.Combine(root, folder)) : [];
 
@@ -118,7 +118,7 @@ internal sealed partial class ProjectStarters(string root)
         try
         {
             var file = File.ResolveLinkTarget(path, returnFinalTarget: true) as FileInfo ?? new FileInfo(path);
-            var isText = FileFacts.OfPath(file.FullName) is { IsFile: true } && file.Length is > 0 and <= MostBytes;
+            var isText = FileStat.FromPath(file.FullName) is { IsFile: true } && file.Length is > 0 and <= MaxFileBytes;
             return isText && File.ReadAllText(file.FullName) is var text && !text.Contains('\0', StringComparison.Ordinal) ? text : "";
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

@@ -9,11 +9,11 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 /// <param name="copy">Copies the project's data: while it runs (false), or the remaining changes after it has stopped
 /// (true).</param>
-/// <param name="say">Reports progress to the operator.</param>
-internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, FilledHome home, ISuccessor successor, Func<bool, Task> copy, Action<string> say)
+/// <param name="progress">Reports progress to the operator.</param>
+internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, TakeOverHome home, ISuccessor successor, Func<bool, Task> copy, Action<string> progress)
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(5);
 
     /// <summary>Finds other things that would start the project.</summary>
     public ProjectStarters Starters { get; init; } = new("/");
@@ -21,40 +21,40 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
     /// <summary>
     /// Returns once the instance is healthy. On any failure before that, the project is restored and the exception is rethrown.
     /// </summary>
-    /// <param name="note">The journal of a take-over that has not started yet.</param>
+    /// <param name="journal">The journal of a take-over that has not started yet.</param>
     /// <param name="clock">Provides the time for the home's marker.</param>
-    public async Task RunAsync(TakeOverNote note, TimeProvider clock)
+    public async Task RunAsync(TakeOverJournal journal, TimeProvider clock)
     {
         home.RequireFree();
-        note.Write(folder.Note);
-        var isTaken = false;
+        journal.Write(folder.Journal);
+        var isTakenOver = false;
         try
         {
-            home.Begin(clock.GetUtcNow());
+            home.Create(clock.GetUtcNow());
             await copy(false);
             await successor.PrepareAsync();
-            note = Reach(note, TakeOverStage.Preparing);
-            say($"preparing images, networks and files while {note.Project} runs");
+            journal = Advance(journal, TakeOverStage.Preparing);
+            progress($"preparing images, networks and files while {journal.Project} runs");
             await successor.ApplyAsync();
-            note = Reach(note, TakeOverStage.Stopping);
-            say($"stopping {note.Project}");
-            var policies = await engine.StopAsync(note.Containers);
-            say("copying the remaining changes");
+            journal = Advance(journal, TakeOverStage.Stopping);
+            progress($"stopping {journal.Project}");
+            var policies = await engine.StopAsync(journal.Containers);
+            progress("copying the remaining changes");
             await copy(true);
 
             // The cluster already has the component, so it may start as soon as its home is open.
-            note = Reach(note, TakeOverStage.Starting);
+            journal = Advance(journal, TakeOverStage.Starting);
             home.Open();
             await successor.StartAsync();
-            await successor.UntilHealthyAsync();
-            isTaken = true;
-            Finish(note, policies);
+            await successor.WaitUntilHealthyAsync();
+            isTakenOver = true;
+            Finish(journal, policies);
         }
         finally
         {
-            if (!isTaken)
+            if (!isTakenOver)
             {
-                await GoBackAsync(note);
+                await RollBackAsync(journal);
             }
         }
     }
@@ -63,93 +63,93 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
     /// Finishes a take-over whose process has died. An instance that is or becomes healthy stays. Otherwise the project is
     /// restored.
     /// </summary>
-    public async Task EndAsync(TakeOverNote note)
+    public async Task RecoverAsync(TakeOverJournal journal)
     {
-        var isTaken = false;
+        var isTakenOver = false;
         try
         {
-            if (note.Stage == TakeOverStage.Starting && !home.IsClosed)
+            if (journal.Stage == TakeOverStage.Starting && !home.IsClosed)
             {
-                await successor.UntilHealthyAsync();
-                isTaken = true;
-                Finish(note, []);
+                await successor.WaitUntilHealthyAsync();
+                isTakenOver = true;
+                Finish(journal, []);
             }
         }
         finally
         {
-            if (!isTaken)
+            if (!isTakenOver)
             {
-                await GoBackAsync(note);
+                await RollBackAsync(journal);
             }
         }
     }
 
-    private TakeOverNote Reach(TakeOverNote note, TakeOverStage stage)
+    private TakeOverJournal Advance(TakeOverJournal journal, TakeOverStage stage)
     {
-        var next = note with { Stage = stage };
-        next.Write(folder.Note);
+        var next = journal with { Stage = stage };
+        next.Write(folder.Journal);
         return next;
     }
 
-    private void Finish(TakeOverNote note, IReadOnlyList<string> policies)
+    private void Finish(TakeOverJournal journal, IReadOnlyList<string> policies)
     {
-        folder.Keep(note);
-        Starters.Disable(Starters.Units(note.Project, note.Folder)).ToList().ForEach(say);
+        folder.RecordCompleted(journal);
+        Starters.Disable(Starters.Units(journal.Project, journal.Folder)).ToList().ForEach(progress);
         folder.Close();
-        say($"{note.Component} runs in the cluster with all data of {note.Project}. The containers of the project are stopped and will stay stopped.");
+        progress($"{journal.Component} runs in the cluster with all data of {journal.Project}. The containers of the project are stopped and will stay stopped.");
         if (policies.Count > 0)
         {
-            say($"The engine cannot change the restart policy of {string.Join(", ", policies)}, so they may start at boot. Remove them before the machine restarts.");
+            progress($"The engine cannot change the restart policy of {string.Join(", ", policies)}, so they may start at boot. Remove them before the machine restarts.");
         }
 
-        foreach (var line in Starters.Lines(note.Project, note.Folder))
+        foreach (var line in Starters.Lines(journal.Project, journal.Folder))
         {
-            say($"{line} would start {note.Project} again, with old data. Remove it");
+            progress($"{line} would start {journal.Project} again, with old data. Remove it");
         }
     }
 
-    private async Task GoBackAsync(TakeOverNote note)
+    private async Task RollBackAsync(TakeOverJournal journal)
     {
-        var isGone = true;
-        if (note.Stage != TakeOverStage.Copying)
+        var isRemoved = true;
+        if (journal.Stage != TakeOverStage.Copying)
         {
-            await UntilDoneAsync(() => Task.Run(home.Close));
+            await RetryForeverAsync(() => Task.Run(home.Close));
         }
 
-        if (note.Stage is TakeOverStage.Starting or TakeOverStage.Leaving)
+        if (journal.Stage is TakeOverStage.Starting or TakeOverStage.Leaving)
         {
-            await UntilDoneAsync(async () => isGone = await successor.RemoveAsync());
+            await RetryForeverAsync(async () => isRemoved = await successor.RemoveAsync());
         }
 
-        if (note.Stage is TakeOverStage.Stopping or TakeOverStage.Starting)
+        if (journal.Stage is TakeOverStage.Stopping or TakeOverStage.Starting)
         {
-            say($"starting {note.Project} again");
-            await UntilDoneAsync(() => StartAgainAsync(note));
-            note = Reach(note, note.Stage == TakeOverStage.Starting ? TakeOverStage.Leaving : TakeOverStage.Preparing);
+            progress($"starting {journal.Project} again");
+            await RetryForeverAsync(() => StartAgainAsync(journal));
+            journal = Advance(journal, journal.Stage == TakeOverStage.Starting ? TakeOverStage.Leaving : TakeOverStage.Preparing);
         }
 
-        if (note.Stage == TakeOverStage.Preparing)
+        if (journal.Stage == TakeOverStage.Preparing)
         {
             // The component has never run, so the project did not have to wait for its removal.
-            await UntilDoneAsync(async () => isGone = await successor.RemoveAsync());
+            await RetryForeverAsync(async () => isRemoved = await successor.RemoveAsync());
         }
 
-        say($"{note.Project} runs as before");
-        if (isGone)
+        progress($"{journal.Project} runs as before");
+        if (isRemoved)
         {
-            Tidy(note);
+            CleanUp(journal);
         }
         else
         {
-            say($"no daemon runs on this node; when one starts, it removes {note.Component} from the cluster");
+            progress($"no daemon runs on this node; when one starts, it removes {journal.Component} from the cluster");
         }
     }
 
-    private void Tidy(TakeOverNote note)
+    private void CleanUp(TakeOverJournal journal)
     {
-        if (note.Stage == TakeOverStage.Leaving && home.PutAside() is { } aside)
+        if (journal.Stage == TakeOverStage.Leaving && home.SetAside() is { } aside)
         {
-            say($"the instance's data is in {aside}; delete it when you no longer need it");
+            progress($"the instance's data is in {aside}; delete it when you no longer need it");
         }
 
         home.Delete();
@@ -157,28 +157,28 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
     }
 
     /// <summary>Stops the containers first, because one that is still stopping would otherwise stop after its start.</summary>
-    private async Task StartAgainAsync(TakeOverNote note)
+    private async Task StartAgainAsync(TakeOverJournal journal)
     {
         try
         {
-            await engine.StopAsync(note.Containers);
+            await engine.StopAsync(journal.Containers);
         }
-        catch (EngineException refusal) when (refusal is not EngineMissingException)
+        catch (EngineException rejection) when (rejection is not EngineMissingException)
         {
-            say(refusal.Message);
+            progress(rejection.Message);
         }
 
-        (await engine.StartAsync(note.Containers)).ToList().ForEach(say);
+        (await engine.StartAsync(journal.Containers)).ToList().ForEach(progress);
     }
 
     /// <summary>
     /// Nothing else restores the project, so this retries until the cluster and the engine answer or the process exits. In the
     /// latter case the node's daemon starts the recovery again.
     /// </summary>
-    private async Task UntilDoneAsync(Func<Task> step)
+    private async Task RetryForeverAsync(Func<Task> step)
     {
-        var said = "";
-        for (var pause = FirstPause; ; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
+        var lastError = "";
+        for (var backoff = InitialBackoff; ; backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff)
         {
             try
             {
@@ -187,14 +187,14 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
             }
             catch (Exception failure) when (failure is not (OutOfMemoryException or InvalidOperationException or NullReferenceException))
             {
-                if (failure.Message != said)
+                if (failure.Message != lastError)
                 {
-                    said = failure.Message;
-                    say($"retrying: {said}");
+                    lastError = failure.Message;
+                    progress($"retrying: {lastError}");
                 }
             }
 
-            await Task.Delay(pause);
+            await Task.Delay(backoff);
         }
     }
 }

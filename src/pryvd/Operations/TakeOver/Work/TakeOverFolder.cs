@@ -18,51 +18,51 @@ internal sealed class TakeOverFolder(string data)
     /// <summary>The progress messages, which are kept even if the terminal is lost.</summary>
     public string Log => $"{data}/take-over/log";
 
-    public string Note => $"{data}/take-over/note";
+    public string Journal => $"{data}/take-over/note";
 
     /// <summary>Holds the final journal of each project that was taken over.</summary>
-    private string Former => $"{data}/take-over/taken";
+    private string CompletedFolder => $"{data}/take-over/taken";
 
     private string Lock => $"{data}/take-over/lock";
 
     /// <summary>Returns null while another process holds the lock.</summary>
     /// <exception cref="IOException">A disk operation failed.</exception>
-    public LockFile? TryTake()
+    public LockFile? TryLock()
     {
         Directory.CreateDirectory(Path.GetDirectoryName(Lock)!, OwnerOnly);
-        return LockFile.TryTake(Lock, out _);
+        return LockFile.TryAcquire(Lock, out _);
     }
 
     /// <summary>Whether there is a journal that no process is working on.</summary>
     /// <exception cref="IOException">A disk operation failed.</exception>
-    public bool IsLeft()
+    public bool IsAbandoned()
     {
-        if (!File.Exists(Note))
+        if (!File.Exists(Journal))
         {
             return false;
         }
 
-        using var taken = TryTake();
-        return taken is not null;
+        using var acquired = TryLock();
+        return acquired is not null;
     }
 
     /// <summary>Records that the project was taken over and must not run again.</summary>
     /// <exception cref="IOException">A disk operation failed.</exception>
-    public void Keep(TakeOverNote note)
+    public void RecordCompleted(TakeOverJournal journal)
     {
-        Directory.CreateDirectory(Former, OwnerOnly);
-        note.Write($"{Former}/{Uri.EscapeDataString(note.Project)}");
+        Directory.CreateDirectory(CompletedFolder, OwnerOnly);
+        journal.Write($"{CompletedFolder}/{Uri.EscapeDataString(journal.Project)}");
     }
 
     /// <summary>Returns the projects that were taken over and must not run again.</summary>
     /// <exception cref="IOException">A journal cannot be read.</exception>
-    public IEnumerable<TakeOverNote> Taken() => Directory.Exists(Former) ? Directory.EnumerateFiles(Former).Select(TakeOverNote.Read) : [];
+    public IEnumerable<TakeOverJournal> ListCompleted() => Directory.Exists(CompletedFolder) ? Directory.EnumerateFiles(CompletedFolder).Select(TakeOverJournal.Read) : [];
 
     /// <summary>Deletes the journal and working files of a finished take-over.</summary>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public void Close()
     {
-        DurableFile.Delete(Note);
-        WholeFolder.Delete(Work);
+        DurableFile.Delete(Journal);
+        DirectoryTree.Delete(Work);
     }
 }

@@ -11,34 +11,34 @@ namespace Pryvd.Operations.Work;
 /// One pass of a user's data from another instance to one on this node. The export hook's output there is piped to the import
 /// hook here.
 /// </summary>
-/// <param name="ask">Creates the opening message of the stream for a hook on the other side.</param>
-internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove move, Func<string, StreamOpening> ask)
+/// <param name="createOpening">Creates the opening message of the stream for a hook on the other side.</param>
+internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove move, Func<string, StreamOpening> createOpening)
 {
-    private const int MostMark = UserMove.MostMark;
+    private const int MaxCursorLength = UserMove.MaxCursorLength;
 
     /// <returns>The cursor that the import hook reported.</returns>
     /// <exception cref="WorkException">A hook failed.</exception>
     /// <exception cref="RpcException">The other node rejected the request or does not answer.</exception>
     public async Task<string> RunAsync(CancellationToken cancel)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var program = await hooks.PrepareAsync(move, move.To, HookNames.Import, life.Token);
-        Exception? broken = null;
-        var said = new MemoryStream();
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var command = await hooks.PrepareAsync(move, move.To, HookNames.Import, lifetime.Token);
+        Exception? exportError = null;
+        var stdout = new MemoryStream();
         try
         {
-            var end = await new JoinedProgram(program, parts.Driver).RunAsync(FeedAsync, (output, stop) => KeepAsync(output, said, stop), life.Token);
-            if (broken is null && end.ExitCode != 0)
+            var end = await new PipedProcess(command, context.Driver).RunAsync(FeedAsync, (output, stop) => CaptureAsync(output, stdout, stop), lifetime.Token);
+            if (exportError is null && end.ExitCode != 0)
             {
-                throw new WorkException($"hook import exited with code {end.ExitCode}: {end.LastWords}");
+                throw new WorkException($"hook import exited with code {end.ExitCode}: {end.StderrTail}");
             }
         }
-        catch (OperationCanceledException) when (broken is not null)
+        catch (OperationCanceledException) when (exportError is not null)
         {
             // The export's error is thrown below.
         }
 
-        return broken is null ? MarkOf(said) : throw broken;
+        return exportError is null ? ParseCursor(stdout) : throw exportError;
 
         // A partial export would look complete, so the import hook is killed before it sees the end of its input.
         async Task FeedAsync(Stream input, CancellationToken stop)
@@ -49,8 +49,8 @@ internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove mov
             }
             catch (Exception failure) when (failure is RpcException or WorkException)
             {
-                broken = failure;
-                await life.CancelAsync();
+                exportError = failure;
+                await lifetime.CancelAsync();
             }
         }
     }
@@ -64,23 +64,23 @@ internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove mov
             return;
         }
 
-        using var there = new MemoryStream();
-        var asking = ReadAsync(HookNames.Verify, there, cancel);
-        var here = (await hooks.RunNowAsync(move, move.To, HookNames.Verify, cancel)).Trim();
-        await asking;
-        if (TextOf(there) is var other && other != here)
+        using var remoteOutput = new MemoryStream();
+        var reading = ReadAsync(HookNames.Verify, remoteOutput, cancel);
+        var local = (await hooks.RunLockedAsync(move, move.To, HookNames.Verify, cancel)).Trim();
+        await reading;
+        if (TextOf(remoteOutput) is var remote && remote != local)
         {
-            throw new WorkException($"the data differs: verify says '{Clip.To(other, MostMark)}' in {move.From} and '{Clip.To(here, MostMark)}' in {move.To}");
+            throw new WorkException($"the data differs: verify says '{Clip.To(remote, MaxCursorLength)}' in {move.From} and '{Clip.To(local, MaxCursorLength)}' in {move.To}");
         }
     }
 
-    private ClusterState State => parts.Session.Store.Read().State;
+    private ClusterState State => context.Session.Store.Read().State;
 
     private async Task ReadAsync(string hook, Stream into, CancellationToken cancel)
     {
-        var source = State.Running.Assignments.ServingOf(move.From) is { } held && State.Nodes.Find(held.Node) is { } found ? found : throw new WorkException($"{move.From} is no longer on any node");
-        using var call = parts.Session.Channels.Streams(source.Id.Value, source.Address).Join(cancellationToken: cancel);
-        await call.RequestStream.WriteAsync(new StreamPiece { Opening = ask(hook) }, cancel);
+        var source = State.Running.Assignments.ServingOf(move.From) is { } assignment && State.Nodes.Find(assignment.Node) is { } found ? found : throw new WorkException($"{move.From} is no longer on any node");
+        using var call = context.Session.Channels.Streams(source.Id.Value, source.Address).Join(cancellationToken: cancel);
+        await call.RequestStream.WriteAsync(new StreamPiece { Opening = createOpening(hook) }, cancel);
         await call.RequestStream.CompleteAsync();
         var end = await StreamCopy.ReceiveAsync(call.ResponseStream, into, cancel)
             ?? throw new RpcException(new Status(StatusCode.Unavailable, $"the stream from {source.Name} was cut off"));
@@ -90,18 +90,18 @@ internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove mov
         }
     }
 
-    private static async Task KeepAsync(Stream output, MemoryStream into, CancellationToken cancel)
+    private static async Task CaptureAsync(Stream output, MemoryStream into, CancellationToken cancel)
     {
         var buffer = new byte[4_096];
         for (int read; (read = await output.ReadAsync(buffer, cancel)) > 0;)
         {
-            into.Write(buffer, 0, (int)Math.Min(read, (MostMark * 4) + 1 - into.Length));
+            into.Write(buffer, 0, (int)Math.Min(read, (MaxCursorLength * 4) + 1 - into.Length));
         }
     }
 
-    private static string MarkOf(MemoryStream said) => TextOf(said) is var mark && UserMove.IsMark(mark)
-        ? mark
-        : throw new WorkException($"hook import printed more than a mark: one line of at most {MostMark} characters, which the next export gets as PRYVD_SINCE");
+    private static string ParseCursor(MemoryStream stdout) => TextOf(stdout) is var cursor && UserMove.IsValidCursor(cursor)
+        ? cursor
+        : throw new WorkException($"hook import printed more than a mark: one line of at most {MaxCursorLength} characters, which the next export gets as PRYVD_SINCE");
 
     private static string TextOf(MemoryStream stream) => Encoding.UTF8.GetString(stream.GetBuffer(), 0, (int)stream.Length).Trim();
 }

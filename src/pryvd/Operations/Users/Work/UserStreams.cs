@@ -10,23 +10,23 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal static class UserStreams
 {
-    public static readonly StreamKind Export = new(HookNames.Export, (ask, cancel) => PrepareAsync(ask, Moved(ask), HookNames.Export, cancel));
+    public static readonly StreamKind Export = new(HookNames.Export, (request, cancel) => PrepareAsync(request, ResolveMove(request), HookNames.Export, cancel));
 
-    public static readonly StreamKind Verify = new(HookNames.Verify, (ask, cancel) => PrepareAsync(ask, Moved(ask) with { IsLast = false }, HookNames.Verify, cancel));
+    public static readonly StreamKind Verify = new(HookNames.Verify, (request, cancel) => PrepareAsync(request, ResolveMove(request) with { IsFinalPass = false }, HookNames.Verify, cancel));
 
-    public static readonly StreamKind Replica = new(UserMove.Replica, (ask, cancel) => PrepareAsync(ask, Copied(ask), HookNames.Export, cancel)) { IsForJobs = false };
+    public static readonly StreamKind Replica = new(UserMove.ReplicaStream, (request, cancel) => PrepareAsync(request, ResolveReplica(request), HookNames.Export, cancel)) { IsForJobs = false };
 
     /// <summary>Exports the data for an operator, who hands it to the user.</summary>
-    public static readonly StreamKind Given = new(UserMove.Given, (ask, cancel) => PrepareAsync(ask, Wanted(ask), HookNames.Export, cancel)) { IsForJobs = false };
+    public static readonly StreamKind OperatorExport = new(UserMove.ExportStream, (request, cancel) => PrepareAsync(request, ResolveExport(request), HookNames.Export, cancel)) { IsForJobs = false };
 
-    private static async Task<BoundedCommand> PrepareAsync(StreamAsk ask, UserMove move, string hook, CancellationToken cancel)
+    private static async Task<BoundedCommand> PrepareAsync(StreamRequest request, UserMove move, string hook, CancellationToken cancel)
     {
-        var hooks = new UserHooks(ask.Parts);
+        var hooks = new UserHooks(request.Context);
         try
         {
             // The need to freeze is checked again under the user's lock, because a cancelled job has already thawed the user by
             // then.
-            await (move.IsLast ? hooks.RunAsync(move, move.From, HookNames.Freeze, () => IsLast(ask), cancel) : Task.CompletedTask);
+            await (move.IsFinalPass ? hooks.RunAsync(move, move.From, HookNames.Freeze, () => IsFinalPass(request), cancel) : Task.CompletedTask);
             return await hooks.PrepareAsync(move, move.From, hook, cancel);
         }
         catch (Exception failure) when (failure is WorkException or IOException)
@@ -35,33 +35,33 @@ internal static class UserStreams
         }
     }
 
-    private static bool IsLast(StreamAsk ask) => ask.Parts.Session.Store.Read().State.Jobs.GetValueOrDefault(ask.Job.Id) is { } job && UserMoveJob.Read(job) is { IsLast: true };
+    private static bool IsFinalPass(StreamRequest request) => request.Context.Session.Store.Read().State.Jobs.GetValueOrDefault(request.Job.Id) is { } job && UserMoveJob.Read(job) is { IsFinalPass: true };
 
-    private static UserMove Moved(StreamAsk ask) => UserMoveJob.Read(ask.Job) is { } move && ask.State.Running.Assignments.ServingOf(move.To)?.Node == ask.Caller
+    private static UserMove ResolveMove(StreamRequest request) => UserMoveJob.Read(request.Job) is { } move && request.State.Running.Assignments.ServingOf(move.To)?.Node == request.Caller
         ? move
-        : throw Errors.Conflict($"Job {ask.Job.Id} does not move a user to node {ask.Caller}.");
+        : throw Errors.Conflict($"Job {request.Job.Id} does not move a user to node {request.Caller}.");
 
     /// <summary>Read-only nodes do not get any user's data.</summary>
-    private static UserMove Wanted(StreamAsk ask)
+    private static UserMove ResolveExport(StreamRequest request)
     {
-        var (component, key) = ask.Opening.Replica.Split('/') is [var first, var second] ? (first, second) : ("", "");
-        if (ask.State.Nodes.Find(ask.Caller) is not { } caller || !caller.MayOperate())
+        var (component, key) = request.Opening.Replica.Split('/') is [var first, var second] ? (first, second) : ("", "");
+        if (request.State.Nodes.Find(request.Caller) is not { } caller || !caller.MayOperate())
         {
-            throw Errors.Conflict($"Node {ask.Caller} is not allowed to read the data of users.");
+            throw Errors.Conflict($"Node {request.Caller} is not allowed to read the data of users.");
         }
 
-        return ask.Parts.Session.Store.Users.At(component, key) is { } user
-            ? new UserMove(user.Name, user.Instance, user.Instance, "", IsLast: false)
+        return request.Context.Session.Store.Users.Get(component, key) is { } user
+            ? new UserMove(user.Name, user.Instance, user.Instance, "", IsFinalPass: false)
             : throw Errors.NotFound("The user no longer exists.");
     }
 
     /// <summary>The cluster's state, not the caller, determines which node holds which replica.</summary>
-    private static UserMove Copied(StreamAsk ask)
+    private static UserMove ResolveReplica(StreamRequest request)
     {
-        var replica = ask.State.UserReplicas.All.FirstOrDefault(replica => replica.Id == ask.Opening.Replica);
-        return replica is not null && UserMove.IsMark(ask.Opening.Since) && ask.State.Running.Assignments.ServingOf(replica.Instance)?.Node == ask.Caller
-            && ask.Parts.Session.Store.Users.At(replica.Component, replica.Key) is { } user
-            ? new UserMove(user.Name, user.Instance, replica.Instance, ask.Opening.Since, IsLast: false) { Part = replica.Part }
-            : throw Errors.Conflict($"Node {ask.Caller} is not assigned this copy.");
+        var replica = request.State.UserReplicas.All.FirstOrDefault(replica => replica.Id == request.Opening.Replica);
+        return replica is not null && UserMove.IsValidCursor(request.Opening.Since) && request.State.Running.Assignments.ServingOf(replica.Instance)?.Node == request.Caller
+            && request.Context.Session.Store.Users.Get(replica.Component, replica.Key) is { } user
+            ? new UserMove(user.Name, user.Instance, replica.Instance, request.Opening.Since, IsFinalPass: false) { Part = replica.Part }
+            : throw Errors.Conflict($"Node {request.Caller} is not assigned this copy.");
     }
 }

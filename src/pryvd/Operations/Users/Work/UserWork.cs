@@ -8,44 +8,44 @@ using JobWork = Pryvd.Model.Jobs.JobWork;
 namespace Pryvd.Operations.Work;
 
 /// <summary>This node's work for jobs that move or restore a user.</summary>
-internal sealed class UserWork(AgentParts parts)
+internal sealed class UserWork(AgentContext context)
 {
-    private const int MostTries = 10;
+    private const int MaxAttempts = 10;
 
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    private readonly UserHooks _hooks = new(parts);
+    private readonly UserHooks _hooks = new(context);
 
     public IEnumerable<WorkKind> Kinds => [new(JobWork.UserCopy, CopyAsync), new(JobWork.UserHook, RunHookAsync)];
 
-    private async Task<string> RunHookAsync(WorkAsk ask, CancellationToken cancel)
+    private async Task<string> RunHookAsync(WorkRequest request, CancellationToken cancel)
     {
-        var words = ask.Work.Command.Split(' ');
-        var side = InstanceId.TryParse(words[^1], out var instance) ? instance : throw new WorkException($"'{ask.Work.Command}' names no instance");
-        await _hooks.RunAsync(MoveOf(ask.Job), side, words[0], () => true, cancel);
+        var arguments = request.Work.Command.Split(' ');
+        var side = InstanceId.TryParse(arguments[^1], out var instance) ? instance : throw new WorkException($"'{request.Work.Command}' names no instance");
+        await _hooks.RunAsync(MoveOf(request.Job), side, arguments[0], () => true, cancel);
         return "";
     }
 
     private static UserMove MoveOf(Job job) => UserMoveJob.Read(job) ?? UserRestoreJob.Read(job) ?? UserEraseJob.Read(job) ?? FrozenUsers.Read(job) ?? throw new WorkException($"job {job.Id} is not a user job");
 
     /// <returns>The cursor up to which this node has the data.</returns>
-    private async Task<string> CopyAsync(WorkAsk ask, CancellationToken cancel)
+    private async Task<string> CopyAsync(WorkRequest request, CancellationToken cancel)
     {
-        var move = MoveOf(ask.Job);
-        using var turn = await parts.Turns.EnterAsync(move.To, move.User, cancel);
-        var import = new UserImport(parts, _hooks, move, hook => new StreamOpening { What = hook, Job = ask.Job.Id });
+        var move = MoveOf(request.Job);
+        using var userLock = await context.UserLocks.EnterAsync(move.To, move.User, cancel);
+        var import = new UserImport(context, _hooks, move, hook => new StreamOpening { What = hook, Job = request.Job.Id });
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                var mark = await import.RunAsync(cancel);
-                await (move.IsLast ? import.CompareAsync(cancel) : Task.CompletedTask);
-                return mark;
+                var cursor = await import.RunAsync(cancel);
+                await (move.IsFinalPass ? import.CompareAsync(cancel) : Task.CompletedTask);
+                return cursor;
             }
-            catch (RpcException away) when (away.StatusCode == StatusCode.Unavailable && attempt < MostTries && !cancel.IsCancellationRequested)
+            catch (RpcException unavailable) when (unavailable.StatusCode == StatusCode.Unavailable && attempt < MaxAttempts && !cancel.IsCancellationRequested)
             {
                 // The other daemon may be restarting. The import hook accepts the same data again.
-                await Task.Delay(Pause, cancel);
+                await Task.Delay(RetryDelay, cancel);
             }
         }
     }

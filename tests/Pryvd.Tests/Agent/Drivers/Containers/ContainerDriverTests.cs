@@ -24,44 +24,44 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
     [Fact]
     public async Task Arguments_and_environment_reach_the_program_as_they_are()
     {
-        string[] words = ["$HOME", "${OUT}", "%n", "a b", "\"'\\", "ü\n;", ""];
-        var order = Lab.Shell("");
-        await Lab.StartAsync(order with
+        string[] arguments = ["$HOME", "${OUT}", "%n", "a b", "\"'\\", "ü\n;", ""];
+        var request = Lab.Shell("");
+        await Lab.StartAsync(request with
         {
-            Command = ["sh", "-c", "cd $OUT; printf '%s|' \"$@\" \"$OWN\" $FROM_IMAGE > words; echo >> words", "sh", .. words],
-            Environment = new Dictionary<string, string>(order.Environment) { ["OWN"] = "a b=c\nd" },
+            Command = ["sh", "-c", "cd $OUT; printf '%s|' \"$@\" \"$OWN\" $FROM_IMAGE > words; echo >> words", "sh", .. arguments],
+            Environment = new Dictionary<string, string>(request.Environment) { ["OWN"] = "a b=c\nd" },
         });
 
-        Assert.Equal($"{string.Join('|', words)}|a b=c\nd|yes|", await Lab.Written("words"));
+        Assert.Equal($"{string.Join('|', arguments)}|a b=c\nd|yes|", await Lab.Written("words"));
     }
 
     [Fact]
     public async Task Without_a_command_the_image_runs_its_own()
     {
-        var order = Lab.Shell("") with { Command = [] };
-        Assert.Null((await Lab.StartAsync(order)).End);
-        Assert.Equal("sleep 1000", Engine.Run("inspect", "--format", "{{join .Config.Cmd \" \"}}", Containers.NameOf(order)));
+        var request = Lab.Shell("") with { Command = [] };
+        Assert.Null((await Lab.StartAsync(request)).End);
+        Assert.Equal("sleep 1000", Engine.Run("inspect", "--format", "{{join .Config.Cmd \" \"}}", Containers.NameOf(request)));
     }
 
     [Fact]
     public async Task Its_limits_are_given_to_the_engine()
     {
-        var order = Lab.Shell("exec sleep 100") with { Limits = new ResourceLimits(1500, 64, 50) };
-        await Lab.StartAsync(order);
-        Assert.Equal("67108864 1500000000 50", Engine.Run("inspect", "--format", "{{.HostConfig.Memory}} {{.HostConfig.NanoCpus}} {{.HostConfig.PidsLimit}}", Containers.NameOf(order)));
+        var request = Lab.Shell("exec sleep 100") with { Limits = new ResourceLimits(1500, 64, 50) };
+        await Lab.StartAsync(request);
+        Assert.Equal("67108864 1500000000 50", Engine.Run("inspect", "--format", "{{.HostConfig.Memory}} {{.HostConfig.NanoCpus}} {{.HostConfig.PidsLimit}}", Containers.NameOf(request)));
     }
 
     /// <summary>The volume must be removed because its mount options may contain passwords.</summary>
     [Fact]
-    public async Task What_the_engine_mounts_for_a_container_goes_with_it()
+    public async Task Volumes_that_the_engine_mounts_are_removed_with_the_container()
     {
-        var order = Lab.Shell("grep ' /films ' /proc/mounts > mounted; exec sleep 100");
-        order = order with { Container = order.Container! with { Settings = new Dictionary<string, IReadOnlyList<string>> { [ContainerSettings.Shares] = ["tmpfs /films tmpfs mode=0710"] } } };
-        await Lab.StartAsync(order);
+        var request = Lab.Shell("grep ' /films ' /proc/mounts > mounted; exec sleep 100");
+        request = request with { Container = request.Container! with { Settings = new Dictionary<string, IReadOnlyList<string>> { [ContainerSettings.Shares] = ["tmpfs /films tmpfs mode=0710"] } } };
+        await Lab.StartAsync(request);
 
         Assert.Contains("/films tmpfs", await Lab.Written("mounted"), StringComparison.Ordinal);
-        Assert.Contains("mode=0710", Engine.Run("volume", "inspect", $"{Containers.NameOf(order)}-share-0"), StringComparison.Ordinal);
-        await Lab.StopAsync(order, signal: "SIGKILL");
+        Assert.Contains("mode=0710", Engine.Run("volume", "inspect", $"{Containers.NameOf(request)}-share-0"), StringComparison.Ordinal);
+        await Lab.StopAsync(request, signal: "SIGKILL");
         await DriverLab.Until("no volume is left", () => Engine.Run("volume", "ls", "--quiet").Length == 0);
     }
 
@@ -71,31 +71,31 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
     [InlineData("missing", "not found")]
     public async Task A_program_that_the_image_cannot_run_is_a_clear_error(string program, string reason)
     {
-        var order = Lab.Shell("") with { Command = [program] };
+        var request = Lab.Shell("") with { Command = [program] };
 
-        var refusal = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(order));
-        Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
-        Assert.Contains(program, refusal.Message, StringComparison.Ordinal);
+        var error = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(request));
+        Assert.Contains(reason, error.Message, StringComparison.Ordinal);
+        Assert.Contains(program, error.Message, StringComparison.Ordinal);
         Assert.Equal("", Engine.Run("ps", "--all", "--quiet"));
     }
 
     [Fact]
-    public async Task How_it_ended_and_what_it_said_is_known_to_a_guard_that_was_not_there()
+    public async Task A_restarted_guard_recovers_the_exit_code_and_output_of_a_container()
     {
         const string script = "i=0; while [ $i -lt 300 ]; do echo line $i; i=$((i+1)); sleep 0.005; done; echo err >&2; exit 5";
-        var order = Lab.Shell(script);
-        var run = await Lab.StartAsync(order);
-        await DriverLab.Until("it has begun to speak", () => Lab.Output(order).Length > 20);
+        var request = Lab.Shell(script);
+        var run = await Lab.StartAsync(request);
+        await DriverLab.Until("it has begun to speak", () => Lab.Output(request).Length > 20);
         await Containers.KillGuardAsync();
         await DriverLab.Until("it has ended", () => !DriverLab.IsAlive(run.Pid));
 
-        var end = await Lab.EndOf(order);
+        var end = await Lab.EndOf(request);
         Assert.Equal((RunEndCause.Exited, 5), (end.Cause, end.ExitCode));
-        Assert.Equal([.. Enumerable.Range(0, 300).Select(i => $"line {i}"), "err"], Lab.Output(order));
+        Assert.Equal([.. Enumerable.Range(0, 300).Select(i => $"line {i}"), "err"], Lab.Output(request));
     }
 
     [Fact]
-    public async Task When_the_guard_is_killed_a_leased_container_ends_and_another_goes_on()
+    public async Task When_the_guard_is_killed_a_leased_container_stops_and_an_unleased_one_keeps_running()
     {
         var leased = Lab.Shell("exec sleep 100", leaseEnd: DriverLab.BootMs() + 60_000);
         var free = Lab.Shell("exec sleep 100", Other);
@@ -114,60 +114,60 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
     [InlineData("stop --time 0")]
     [InlineData("restart --time 0")]
     [InlineData("")]
-    public async Task A_container_that_somebody_touches_by_hand_has_ended_and_can_be_started_again(string how)
+    public async Task A_manually_stopped_restarted_or_removed_container_counts_as_ended_and_can_be_started_again(string how)
     {
-        var order = Lab.Shell("exec sleep 100");
-        await Lab.StartAsync(order);
+        var request = Lab.Shell("exec sleep 100");
+        await Lab.StartAsync(request);
         if (how.Length == 0)
         {
-            Engine.Remove(Containers.NameOf(order));
+            Engine.Remove(Containers.NameOf(request));
         }
         else
         {
-            Engine.Run([.. how.Split(' '), Containers.NameOf(order)]);
+            Engine.Run([.. how.Split(' '), Containers.NameOf(request)]);
         }
 
-        await Lab.EndOf(order);
+        await Lab.EndOf(request);
 
         Assert.Null((await Lab.StartAsync(Lab.Shell("exec sleep 100"))).End);
         Assert.Single(Engine.Run("ps", "--quiet").Split('\n'));
     }
 
     [Fact]
-    public async Task A_container_that_somebody_has_paused_stops_in_its_own_way()
+    public async Task A_manually_paused_container_stops_gracefully()
     {
-        var order = Lab.Shell("trap 'exit 9' TERM; echo ready > ready; while :; do sleep 0.02; done");
-        await Lab.StartAsync(order);
+        var request = Lab.Shell("trap 'exit 9' TERM; echo ready > ready; while :; do sleep 0.02; done");
+        await Lab.StartAsync(request);
         await Lab.Written("ready");
-        Engine.Run("pause", Containers.NameOf(order));
-        await Lab.StopAsync(order);
-        var end = await Lab.EndOf(order);
+        Engine.Run("pause", Containers.NameOf(request));
+        await Lab.StopAsync(request);
+        var end = await Lab.EndOf(request);
 
         Assert.Equal((RunEndCause.Stopped, 9), (end.Cause, end.ExitCode));
     }
 
     [Fact]
-    public async Task A_container_of_somebody_else_under_its_name_is_left_alone()
+    public async Task A_foreign_container_with_the_same_name_is_left_alone()
     {
-        var order = Lab.Shell("exec sleep 100");
+        var request = Lab.Shell("exec sleep 100");
         await Lab.Driver.ListAsync(CancellationToken.None);
-        Engine.Run("run", "--detach", "--network", "host", "--name", Containers.NameOf(order), "localhost/tiny:1");
+        Engine.Run("run", "--detach", "--network", "host", "--name", Containers.NameOf(request), "localhost/tiny:1");
 
-        var refusal = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(order));
-        Assert.Contains("not started by this guard", refusal.Message, StringComparison.Ordinal);
-        Assert.Equal("running", Engine.Run("inspect", "--format", "{{.State.Status}}", Containers.NameOf(order)));
+        var error = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(request));
+        Assert.Contains("not started by this guard", error.Message, StringComparison.Ordinal);
+        Assert.Equal("running", Engine.Run("inspect", "--format", "{{.State.Status}}", Containers.NameOf(request)));
     }
 
     [Fact]
     public async Task A_missing_engine_is_a_clear_error()
     {
-        var order = Lab.Shell("exec sleep 100");
-        var refusal = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(order with { Container = order.Container! with { Engine = "/nowhere/engine" } }));
-        Assert.Contains("No container engine listens at /nowhere/engine", refusal.Message, StringComparison.Ordinal);
+        var request = Lab.Shell("exec sleep 100");
+        var error = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(request with { Container = request.Container! with { Engine = "/nowhere/engine" } }));
+        Assert.Contains("No container engine listens at /nowhere/engine", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task An_engine_that_hangs_holds_up_nothing_else_and_what_was_told_to_stop_does_not_run_later()
+    public async Task A_hanging_engine_blocks_nothing_else_and_a_stopped_container_does_not_start_later()
     {
         var running = Lab.Shell("while ! [ -e go ]; do sleep 0.02; done; exit 3");
         var run = await Lab.StartAsync(running);
@@ -202,22 +202,22 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
     [Fact]
     public async Task A_guard_that_is_killed_while_a_container_is_created_leaves_nothing_that_stops_the_next()
     {
-        var order = Lab.Shell("exec sleep 100");
+        var request = Lab.Shell("exec sleep 100");
         await Lab.Driver.ListAsync(CancellationToken.None);
         DriverLab.Signal(Engine.ServicePid, StopSignal);
         try
         {
-            Assert.True((await Lab.Driver.StartAsync(order, CancellationToken.None)).IsStarting);
+            Assert.True((await Lab.Driver.StartAsync(request, CancellationToken.None)).IsStarting);
             await Containers.KillGuardAsync();
             await Lab.RestartDaemonAsync();
-            Assert.True((await Lab.FindAsync(order))!.IsStarting);
+            Assert.True((await Lab.FindAsync(request))!.IsStarting);
         }
         finally
         {
             DriverLab.Signal(Engine.ServicePid, ContinueSignal);
         }
 
-        Assert.Equal(RunEndCause.Lost, (await Lab.EndOf(order)).Cause);
+        Assert.Equal(RunEndCause.Lost, (await Lab.EndOf(request)).Cause);
         Assert.Null((await Lab.StartAsync(Lab.Shell("exec sleep 100"))).End);
         Assert.Single(Engine.Run("ps", "--quiet").Split('\n'));
     }
@@ -225,69 +225,69 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
     [Fact]
     public async Task An_engine_that_restarts_loses_no_output_and_no_exit_code()
     {
-        var order = Lab.Shell("i=0; while [ $i -lt 200 ]; do echo line $i; i=$((i+1)); sleep 0.01; done; exit 4");
-        await Lab.StartAsync(order);
-        await DriverLab.Until("it has begun to speak", () => Lab.Output(order).Length > 20);
+        var request = Lab.Shell("i=0; while [ $i -lt 200 ]; do echo line $i; i=$((i+1)); sleep 0.01; done; exit 4");
+        await Lab.StartAsync(request);
+        await DriverLab.Until("it has begun to speak", () => Lab.Output(request).Length > 20);
         Engine.Stop();
         Engine.Start();
 
-        Assert.Equal(4, (await Lab.EndOf(order)).ExitCode);
-        Assert.Equal(Enumerable.Range(0, 200).Select(i => $"line {i}"), Lab.Output(order));
+        Assert.Equal(4, (await Lab.EndOf(request)).ExitCode);
+        Assert.Equal(Enumerable.Range(0, 200).Select(i => $"line {i}"), Lab.Output(request));
     }
 
     [Fact]
     public async Task A_container_that_its_engine_does_not_remember_has_ended_and_can_be_started_again()
     {
-        var order = Lab.Shell("exec sleep 100");
-        var run = await Lab.StartAsync(order);
+        var request = Lab.Shell("exec sleep 100");
+        var run = await Lab.StartAsync(request);
         Engine.Stop();
         DriverLab.Signal(Parent(run.Pid), 9);
         DriverLab.Signal(run.Pid, 9);
         await DriverLab.Until("it is dead", () => !DriverLab.IsAlive(run.Pid));
-        Engine.Forget();
+        Engine.ClearRuntimeState();
         Engine.Start();
 
-        Assert.NotNull(await Lab.EndOf(order));
+        Assert.NotNull(await Lab.EndOf(request));
         Assert.Null((await Lab.StartAsync(Lab.Shell("exec sleep 100"))).End);
     }
 
     [Fact]
-    public async Task A_command_has_what_the_container_has_and_no_more()
+    public async Task A_command_has_the_environment_and_privileges_of_its_container()
     {
-        var order = Lab.Shell("exec sleep 100") with { User = "core" };
-        await Lab.StartAsync(order);
-        Assert.Equal(0, await RunAsync(order, "[ $(id -u) = 1234 ] && [ ! -e /usr ] && [ \"$HOME\" = / ] && [ \"$FROM_IMAGE\" = yes ]"));
-        Assert.Equal(7, await RunAsync(order, "exit 7"));
+        var request = Lab.Shell("exec sleep 100") with { User = "core" };
+        await Lab.StartAsync(request);
+        Assert.Equal(0, await RunAsync(request, "[ $(id -u) = 1234 ] && [ ! -e /usr ] && [ \"$HOME\" = / ] && [ \"$FROM_IMAGE\" = yes ]"));
+        Assert.Equal(7, await RunAsync(request, "exit 7"));
         foreach (var confined in (string[])["Seccomp:", "CapBnd:", "NoNewPrivs:"])
         {
-            Assert.Equal(0, await RunAsync(order, $"while read -r name value; do case $name in {confined}) own=$value; esac; done </proc/self/status; while read -r name value; do case $name in {confined}) [ \"$own\" = \"$value\" ] && exit 0; esac; done </proc/1/status; exit 1"));
+            Assert.Equal(0, await RunAsync(request, $"while read -r name value; do case $name in {confined}) own=$value; esac; done </proc/self/status; while read -r name value; do case $name in {confined}) [ \"$own\" = \"$value\" ] && exit 0; esac; done </proc/1/status; exit 1"));
         }
 
-        await Lab.StopAsync(order, signal: "SIGKILL");
-        await Lab.EndOf(order);
-        await Assert.ThrowsAsync<DriverException>(() => RunAsync(order, "exit 0"));
+        await Lab.StopAsync(request, signal: "SIGKILL");
+        await Lab.EndOf(request);
+        await Assert.ThrowsAsync<DriverException>(() => RunAsync(request, "exit 0"));
     }
 
     [Fact]
     public async Task A_command_that_hangs_is_killed_and_leaves_its_container_alone()
     {
-        var order = Lab.Shell("exec sleep 100");
-        var run = await Lab.StartAsync(order);
-        Assert.Null(await RunAsync(order, "sleep 4711 & exec sleep 4711", 1_000));
-        Assert.Equal(0, await RunAsync(order, "for process in /proc/[0-9]*; do read -r line <$process/cmdline; case $line in *47[1]1*) exit 1; esac; done 2>/dev/null; exit 0"));
+        var request = Lab.Shell("exec sleep 100");
+        var run = await Lab.StartAsync(request);
+        Assert.Null(await RunAsync(request, "sleep 4711 & exec sleep 4711", 1_000));
+        Assert.Equal(0, await RunAsync(request, "for process in /proc/[0-9]*; do read -r line <$process/cmdline; case $line in *47[1]1*) exit 1; esac; done 2>/dev/null; exit 0"));
         Assert.True(DriverLab.IsAlive(run.Pid));
     }
 
     [Fact]
     public async Task A_command_reads_its_input_and_writes_its_output_through_the_engine()
     {
-        var order = Lab.Shell("exec sleep 100");
-        await Lab.StartAsync(order);
+        var request = Lab.Shell("exec sleep 100");
+        await Lab.StartAsync(request);
         var (input, output) = (Path.Combine(Lab.Folder, "in"), Path.Combine(Lab.Folder, "read"));
         await File.WriteAllTextAsync(input, new string('x', 300_000) + "\nend\n");
         await File.WriteAllTextAsync(output, "");
         var end = await Lab.Driver.RunAsync(
-            new CommandOrder(["cat"], new Dictionary<string, string>(), "/", null, 20_000, output, NullDevice.Path) { Inside = (order.Instance, order.Run), Input = input }, CancellationToken.None);
+            new CommandRequest(["cat"], new Dictionary<string, string>(), "/", null, 20_000, output, NullDevice.Path) { Inside = (request.Instance, request.Run), Input = input }, CancellationToken.None);
 
         Assert.Equal(0, end!.ExitCode);
         Assert.Equal(await File.ReadAllTextAsync(input), await File.ReadAllTextAsync(output));
@@ -297,31 +297,31 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
     /// A guard of version 0.2 would run the commands with full privileges on the host, so the daemon does not use it for them.
     /// </summary>
     [Fact]
-    public async Task While_an_older_guard_runs_the_daemon_itself_has_commands_run_in_containers()
+    public async Task With_an_older_guard_the_daemon_runs_commands_in_containers_itself()
     {
-        var order = Lab.Shell("exec sleep 100") with { User = "core" };
-        await Lab.StartAsync(order);
-        var beside = new CommandsBesideGuard();
-        var run = new GuardRun { Container = Containers.NameOf(order), Engine = Engine.Socket };
+        var request = Lab.Shell("exec sleep 100") with { User = "core" };
+        await Lab.StartAsync(request);
+        var beside = new DirectContainerCommands();
+        var run = new GuardRun { Container = Containers.NameOf(request), Engine = Engine.Socket };
 
-        Assert.Equal(0, (await beside.RunAsync(Command(order, "[ $(id -u) = 1234 ] && [ \"$HOME\" = / ]", 10_000), run, CancellationToken.None)).ExitCode);
-        Assert.Null((await beside.RunAsync(Command(order, "exec sleep 100", 1_000), run, CancellationToken.None)).ExitCode);
+        Assert.Equal(0, (await beside.RunAsync(Command(request, "[ $(id -u) = 1234 ] && [ \"$HOME\" = / ]", 10_000), run, CancellationToken.None)).ExitCode);
+        Assert.Null((await beside.RunAsync(Command(request, "exec sleep 100", 1_000), run, CancellationToken.None)).ExitCode);
         using var cancel = new CancellationTokenSource(500);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => beside.RunAsync(Command(order, "exec sleep 100", 60_000), run, cancel.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => beside.RunAsync(Command(request, "exec sleep 100", 60_000), run, cancel.Token));
     }
 
     [Fact]
-    public async Task While_the_engine_hangs_commands_end_and_say_nothing_of_the_instance()
+    public async Task While_the_engine_hangs_commands_fail_and_blame_the_engine()
     {
-        var order = Lab.Shell("exec sleep 100");
-        await Lab.StartAsync(order);
+        var request = Lab.Shell("exec sleep 100");
+        await Lab.StartAsync(request);
         DriverLab.Signal(Engine.ServicePid, StopSignal);
         try
         {
             // Later commands no longer wait for the engine, and fail with the same error.
-            for (var turn = 0; turn < 5; turn++)
+            for (var attempt = 0; attempt < 5; attempt++)
             {
-                Assert.True((await Assert.ThrowsAsync<DriverException>(() => RunAsync(order, "echo >> $OUT/late", 500))).IsEngineSilent);
+                Assert.True((await Assert.ThrowsAsync<DriverException>(() => RunAsync(request, "echo >> $OUT/late", 500))).IsEngineUnresponsive);
             }
         }
         finally
@@ -333,9 +333,9 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
         {
             try
             {
-                return await RunAsync(order, "exit 0") == 0;
+                return await RunAsync(request, "exit 0") == 0;
             }
-            catch (DriverException silence) when (silence.IsEngineSilent)
+            catch (DriverException unresponsive) when (unresponsive.IsEngineUnresponsive)
             {
                 return false;
             }
@@ -346,8 +346,8 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
     private static int Parent(int pid) =>
         int.Parse(File.ReadLines($"/proc/{pid}/status").Single(line => line.StartsWith("PPid:", StringComparison.Ordinal)).Split('\t')[1], System.Globalization.CultureInfo.InvariantCulture);
 
-    private async Task<int?> RunAsync(StartOrder order, string script, int timeoutMs = 10_000) => (await Lab.Driver.RunAsync(Command(order, script, timeoutMs), CancellationToken.None))!.ExitCode;
+    private async Task<int?> RunAsync(StartRequest request, string script, int timeoutMs = 10_000) => (await Lab.Driver.RunAsync(Command(request, script, timeoutMs), CancellationToken.None))!.ExitCode;
 
-    private static CommandOrder Command(StartOrder order, string script, int timeoutMs) =>
-        new(["sh", "-c", script], new Dictionary<string, string>(), "/", null, timeoutMs, NullDevice.Path, NullDevice.Path) { Inside = (order.Instance, order.Run) };
+    private static CommandRequest Command(StartRequest request, string script, int timeoutMs) =>
+        new(["sh", "-c", script], new Dictionary<string, string>(), "/", null, timeoutMs, NullDevice.Path, NullDevice.Path) { Inside = (request.Instance, request.Run) };
 }

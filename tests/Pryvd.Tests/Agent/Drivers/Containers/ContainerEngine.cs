@@ -15,15 +15,15 @@ public abstract class ContainerEngine : IDisposable
     /// <summary>Prefix length of each network in the pool.</summary>
     protected const int RangeBits = 24;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly string? _space;
+    private readonly string? _networkNamespace;
     private Process? _service;
 
     /// <param name="disk">Disk limit for images and containers, in MiB; null for no limit.</param>
-    /// <param name="isApart">Whether the engine runs in its own network namespace, where it may create container networks and
+    /// <param name="isIsolated">Whether the engine runs in its own network namespace, where it may create container networks and
     /// open ports.</param>
-    protected ContainerEngine(int? disk, bool isApart)
+    protected ContainerEngine(int? disk, bool isIsolated)
     {
         if (disk is not null)
         {
@@ -31,20 +31,20 @@ public abstract class ContainerEngine : IDisposable
             Execute("mount", "-t", "tmpfs", "-o", $"size={disk}M", "tmpfs", Images);
         }
 
-        if (isApart)
+        if (isIsolated)
         {
-            _space = Path.GetFileName(Folder);
-            Execute("ip", "netns", "add", _space);
-            Execute("ip", "-n", _space, "link", "set", "lo", "up");
+            _networkNamespace = Path.GetFileName(Folder);
+            Execute("ip", "netns", "add", _networkNamespace);
+            Execute("ip", "-n", _networkNamespace, "link", "set", "lo", "up");
         }
     }
 
     /// <summary>The reason why container tests are skipped on this machine, or null if they can run.</summary>
-    public static string? WhyNot
+    public static string? SkipReason
     {
         get
         {
-            if (Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1" || Docker.Programs is not null)
+            if (Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1" || Docker.BinFolder is not null)
             {
                 return null;
             }
@@ -54,7 +54,7 @@ public abstract class ContainerEngine : IDisposable
                 return "containers require root";
             }
 
-            return !Podman.IsThere || !File.Exists(TinyImage.Busybox) ? "podman, runc or a static busybox is missing: tests/install-clients.sh installs them" : null;
+            return !Podman.IsInstalled || !File.Exists(TinyImage.Busybox) ? "podman, runc or a static busybox is missing: tests/install-clients.sh installs them" : null;
         }
     }
 
@@ -65,18 +65,18 @@ public abstract class ContainerEngine : IDisposable
 
     public int ServicePid => _service!.Id;
 
-    protected bool IsApart => _space is not null;
+    protected bool IsIsolated => _networkNamespace is not null;
 
     /// <summary>Arguments of the command that removes a running container immediately.</summary>
-    protected abstract string[] Removal { get; }
+    protected abstract string[] RemoveArguments { get; }
 
     protected string Folder { get; } = Directory.CreateTempSubdirectory("pryvd-engine-").FullName;
 
     /// <param name="registry">Address of a registry without TLS; null for none.</param>
     /// <inheritdoc cref="ContainerEngine(int?, bool)"/>
-    public static ContainerEngine New(int? disk = null, string? registry = null, bool isApart = false)
+    public static ContainerEngine New(int? disk = null, string? registry = null, bool isIsolated = false)
     {
-        ContainerEngine engine = Docker.Programs is null ? new Podman(disk, registry, isApart) : new Docker(disk, registry, isApart);
+        ContainerEngine engine = Docker.BinFolder is null ? new Podman(disk, registry, isIsolated) : new Docker(disk, registry, isIsolated);
         engine.Start();
         return engine;
     }
@@ -84,11 +84,11 @@ public abstract class ContainerEngine : IDisposable
     /// <summary>Starts the service that listens on the socket.</summary>
     public void Start()
     {
-        _service = Process.Start(Apart(Service()))!;
+        _service = Process.Start(InNamespace(Service()))!;
         var started = Stopwatch.GetTimestamp();
         while (!IsAnswering())
         {
-            Assert.True(Stopwatch.GetElapsedTime(started) < Patience && !_service.HasExited, "the container engine does not answer");
+            Assert.True(Stopwatch.GetElapsedTime(started) < StartTimeout && !_service.HasExited, "the container engine does not answer");
             Thread.Sleep(20);
         }
     }
@@ -103,16 +103,16 @@ public abstract class ContainerEngine : IDisposable
     }
 
     /// <summary>Runs a command of the engine's CLI, as an operator would, and returns its output.</summary>
-    public string Run(params string[] arguments) => Output(Apart(Client(arguments)));
+    public string Run(params string[] arguments) => Output(InNamespace(Client(arguments)));
 
     /// <summary>Runs a program in the engine's network namespace and returns its output.</summary>
-    public string Beside(params string[] command) => Output(Apart(new ProcessStartInfo(command[0], command[1..])));
+    public string RunInNamespace(params string[] command) => Output(InNamespace(new ProcessStartInfo(command[0], command[1..])));
 
     /// <summary>Starts a program in the engine's network namespace.</summary>
-    public Process Begin(params string[] command) => Process.Start(Apart(new ProcessStartInfo(command[0], command[1..])))!;
+    public Process StartInNamespace(params string[] command) => Process.Start(InNamespace(new ProcessStartInfo(command[0], command[1..])))!;
 
     /// <summary>Force-removes a container with the engine's CLI.</summary>
-    public void Remove(string container) => Run([.. Removal, container]);
+    public void Remove(string container) => Run([.. RemoveArguments, container]);
 
     public void Dispose()
     {
@@ -128,9 +128,9 @@ public abstract class ContainerEngine : IDisposable
             Execute("umount", "--lazy", mount);
         }
 
-        if (_space is not null)
+        if (_networkNamespace is not null)
         {
-            Execute("ip", "netns", "delete", _space);
+            Execute("ip", "netns", "delete", _networkNamespace);
         }
 
         Directory.Delete(Folder, recursive: true);
@@ -141,7 +141,7 @@ public abstract class ContainerEngine : IDisposable
     protected abstract ProcessStartInfo Service();
 
     /// <summary>Deletes the runtime state that a reboot would clear. The engine must be stopped.</summary>
-    public virtual void Forget()
+    public virtual void ClearRuntimeState()
     {
     }
 
@@ -168,13 +168,13 @@ public abstract class ContainerEngine : IDisposable
         return output.Trim();
     }
 
-    private ProcessStartInfo Apart(ProcessStartInfo start)
+    private ProcessStartInfo InNamespace(ProcessStartInfo start)
     {
-        if (_space is not null)
+        if (_networkNamespace is not null)
         {
-            foreach (var word in ((string[])[start.FileName, "--", $"--net=/run/netns/{_space}"]))
+            foreach (var argument in ((string[])[start.FileName, "--", $"--net=/run/netns/{_networkNamespace}"]))
             {
-                start.ArgumentList.Insert(0, word);
+                start.ArgumentList.Insert(0, argument);
             }
 
             start.FileName = "nsenter";

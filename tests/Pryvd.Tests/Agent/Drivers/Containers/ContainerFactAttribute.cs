@@ -4,5 +4,5 @@ namespace Pryvd.Tests.Agent.Drivers.Containers;
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class ContainerFactAttribute : FactAttribute
 {
-    public ContainerFactAttribute() => Skip = ContainerEngine.WhyNot;
+    public ContainerFactAttribute() => Skip = ContainerEngine.SkipReason;
 }

@@ -15,22 +15,22 @@ public sealed class ContainerLab(ContainerEngine engine, string image) : GuardLa
 
     public override int ShortLeaseMs => 4_000;
 
-    public string NameOf(StartOrder order) => UnitNames.Of(GuardFolder).Container(order.Instance);
+    public string NameOf(StartRequest request) => UnitNames.For(GuardFolder).Container(request.Instance);
 
-    public override StartOrder Shell(string script, InstanceId? instance = null, long? leaseEnd = null) => base.Shell($"cd {Folder} 2>/dev/null\n{script}", instance, leaseEnd) with
+    public override StartRequest Shell(string script, InstanceId? instance = null, long? leaseEnd = null) => base.Shell($"cd {Folder} 2>/dev/null\n{script}", instance, leaseEnd) with
     {
         Environment = new Dictionary<string, string> { ["OUT"] = Folder },
-        Container = new ContainerOrder("", "", []) { Engine = engine.Socket, Image = image, Mounts = [new ContainerMount(Folder, Folder)] },
+        Container = new ContainerRequest("", "", []) { Engine = engine.Socket, Image = image, Mounts = [new ContainerMount(Folder, Folder)] },
     };
 
     /// <summary>Returns once the container is running or has already exited.</summary>
-    public override async Task<DriverInstance> StartAsync(StartOrder order)
+    public override async Task<DriverInstance> StartAsync(StartRequest request)
     {
-        var started = await base.StartAsync(order);
-        await Until("the container is started", async () => (started = (await FindAsync(order))!) is { IsStarting: false });
+        var started = await base.StartAsync(request);
+        await Until("the container is started", async () => (started = (await FindAsync(request))!) is { IsStarting: false });
         if (started.End is { Cause: RunEndCause.NotStarted } end)
         {
-            await Driver.ForgetAsync(order.Instance, order.Run, CancellationToken.None);
+            await Driver.ForgetAsync(request.Instance, request.Run, CancellationToken.None);
             throw new DriverException(end.Reason);
         }
 
@@ -44,7 +44,7 @@ public sealed class ContainerLab(ContainerEngine engine, string image) : GuardLa
 
         // Retry, because the environment of a process cannot be read during exec.
         await Until($"process {inside} of the container is found", () =>
-            (found = ProcessTable.WithVariable("OUT", new HashSet<string> { $"OUT={Folder}" }).Select(process => process.Pid).FirstOrDefault(pid => InsideOf(pid) == inside)) != 0);
+            (found = ProcessTable.WithVariable("OUT", new HashSet<string> { $"OUT={Folder}" }).Select(process => process.Pid).FirstOrDefault(pid => PidInContainer(pid) == inside)) != 0);
         return found;
     }
 
@@ -56,8 +56,8 @@ public sealed class ContainerLab(ContainerEngine engine, string image) : GuardLa
 
     private static bool IsEmpty(Engine engine)
     {
-        var left = engine.Find("/containers/json?all=1")!.Value.EnumerateArray().Select(container => container.GetProperty("Id").GetString()).ToList();
-        foreach (var container in left)
+        var remaining = engine.Find("/containers/json?all=1")!.Value.EnumerateArray().Select(container => container.GetProperty("Id").GetString()).ToList();
+        foreach (var container in remaining)
         {
             try
             {
@@ -69,8 +69,8 @@ public sealed class ContainerLab(ContainerEngine engine, string image) : GuardLa
             }
         }
 
-        return left.Count == 0;
+        return remaining.Count == 0;
     }
 
-    private static string InsideOf(int pid) => File.ReadLines($"/proc/{pid}/status").Single(line => line.StartsWith("NSpid:", StringComparison.Ordinal)).Split('\t')[^1];
+    private static string PidInContainer(int pid) => File.ReadLines($"/proc/{pid}/status").Single(line => line.StartsWith("NSpid:", StringComparison.Ordinal)).Split('\t')[^1];
 }

@@ -8,28 +8,28 @@ namespace Pryvd.Tests.Agent.Drivers.Containers;
 /// </summary>
 public sealed class EngineFixture : IDisposable
 {
-    private readonly Lazy<(ContainerEngine Engine, string Image)> _made = new(() => Make(isApart: false));
-    private readonly Lazy<(ContainerEngine Engine, string Image)> _apart = new(() => Make(isApart: true));
+    private readonly Lazy<(ContainerEngine Engine, string Image)> _default = new(() => Create(isIsolated: false));
+    private readonly Lazy<(ContainerEngine Engine, string Image)> _isolated = new(() => Create(isIsolated: true));
 
-    public ContainerEngine Engine => _made.Value.Engine;
+    public ContainerEngine Engine => _default.Value.Engine;
 
     /// <summary>Id of the image, which is the same in both engines.</summary>
-    public string Image => _made.IsValueCreated ? _made.Value.Image : _apart.Value.Image;
+    public string Image => _default.IsValueCreated ? _default.Value.Image : _isolated.Value.Image;
 
     /// <summary>A second engine in its own network namespace, which can create container networks and open ports.</summary>
-    public ContainerEngine Apart => _apart.Value.Engine;
+    public ContainerEngine Isolated => _isolated.Value.Engine;
 
     public void Dispose()
     {
-        foreach (var engine in ((Lazy<(ContainerEngine Engine, string Image)>[])[_made, _apart]).Where(made => made.IsValueCreated))
+        foreach (var engine in ((Lazy<(ContainerEngine Engine, string Image)>[])[_default, _isolated]).Where(lazy => lazy.IsValueCreated))
         {
             engine.Value.Engine.Dispose();
         }
     }
 
-    private static (ContainerEngine Engine, string Image) Make(bool isApart)
+    private static (ContainerEngine Engine, string Image) Create(bool isIsolated)
     {
-        var engine = ContainerEngine.New(isApart: isApart);
+        var engine = ContainerEngine.New(isIsolated: isIsolated);
         return (engine, Load(engine));
     }
 
@@ -40,8 +40,8 @@ public sealed class EngineFixture : IDisposable
         {
             var id = TinyImage.Write(path, "localhost/tiny:1");
             using var content = File.OpenRead(path);
-            using var answer = new Engine(engine.Socket).Ask("POST", "/images/load", content, "application/x-tar");
-            answer.Require();
+            using var answer = new Engine(engine.Socket).Send("POST", "/images/load", content, "application/x-tar");
+            answer.EnsureSuccess();
             return id;
         }
         finally

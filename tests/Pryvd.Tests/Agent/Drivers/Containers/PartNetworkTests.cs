@@ -15,9 +15,9 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
     private const string Range = "10.92.7.0/24";
     private const string Address = "10.92.7.9";
 
-    private readonly ContainerLab _lab = new(fixture.Apart, fixture.Image);
+    private readonly ContainerLab _lab = new(fixture.Isolated, fixture.Image);
 
-    private ContainerEngine Engine => fixture.Apart;
+    private ContainerEngine Engine => fixture.Isolated;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -34,30 +34,30 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
     {
         var web = await StartAsync("web", Server("web"), ports: [new PublishedPort(Published, 80, "", PortProtocol.Tcp)]);
         var db = await StartAsync("db", Server("db"));
-        Assert.Equal("db", await Inside(web, "db"));
-        Assert.Equal("web", await Inside(db, "web"));
-        Assert.Equal("web", Ask("127.0.0.1", Published));
+        Assert.Equal("db", await QueryFromContainer(web, "db"));
+        Assert.Equal("web", await QueryFromContainer(db, "web"));
+        Assert.Equal("web", QueryFromNode("127.0.0.1", Published));
 
-        var card = await Output(db, "cat /sys/class/net/eth0/address");
+        var macAddress = await Output(db, "cat /sys/class/net/eth0/address");
         await _lab.StopAsync(db, signal: "SIGKILL");
         await _lab.EndOf(db);
         db = await StartAsync("db", Server("again"));
 
         // The MAC address must stay the same, because other containers cache it.
-        Assert.Equal(card, await Output(db, "cat /sys/class/net/eth0/address"));
-        Assert.Equal("again", await Inside(web, "db"));
-        Assert.Equal("web", await Inside(db, "web"));
+        Assert.Equal(macAddress, await Output(db, "cat /sys/class/net/eth0/address"));
+        Assert.Equal("again", await QueryFromContainer(web, "db"));
+        Assert.Equal("web", await QueryFromContainer(db, "web"));
     }
 
     [Fact]
     public async Task Containers_reach_programs_of_the_node_by_name()
     {
-        using var program = Engine.Begin(Busybox, "nc", "-ll", "-p", "18081", "-e", Busybox, "echo", "program");
+        using var program = Engine.StartInNamespace(Busybox, "nc", "-ll", "-p", "18081", "-e", Busybox, "echo", "program");
         try
         {
             var web = await StartAsync("web", Server("web"));
-            await DriverLab.Until("the program answers", () => Ask("127.0.0.1", 18_081) == "program");
-            Assert.Equal("program", await Inside(web, "worker", 18_081));
+            await DriverLab.Until("the program answers", () => QueryFromNode("127.0.0.1", 18_081) == "program");
+            Assert.Equal("program", await QueryFromContainer(web, "worker", 18_081));
         }
         finally
         {
@@ -66,31 +66,31 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
     }
 
     [Fact]
-    public async Task One_uses_the_network_of_another_or_none()
+    public async Task A_container_can_use_the_network_of_another_or_no_network()
     {
         await StartAsync("db", Server("db"));
         var client = await StartAsync("client", "exec sleep 100", "db");
-        Assert.Equal("db", await Inside(client, "127.0.0.1"));
+        Assert.Equal("db", await QueryFromContainer(client, "127.0.0.1"));
 
         var alone = await StartAsync("alone", "exec sleep 100", PartNetwork.None);
         Assert.Equal("lo", await Output(alone, "ls /sys/class/net"));
     }
 
     [Fact]
-    public async Task Each_instance_has_a_network_of_its_own_which_goes_with_it_also_when_the_guard_was_killed()
+    public async Task Each_instance_has_its_own_network_which_is_removed_with_it_even_after_the_guard_was_killed()
     {
         var one = await StartAsync("db", Server("one"));
         var other = await StartAsync("db", Server("other"), instance: new InstanceId("other", 0));
         var web = await StartAsync("web", Server("web"));
-        Assert.Equal("one", await Inside(web, "db"));
+        Assert.Equal("one", await QueryFromContainer(web, "db"));
         Assert.Equal(2, Networks());
 
         await _lab.KillGuardAsync();
         await _lab.RestartDaemonAsync();
-        foreach (var order in (StartOrder[])[one, other])
+        foreach (var request in (StartRequest[])[one, other])
         {
-            await _lab.StopAsync(order, signal: "SIGKILL");
-            await _lab.EndOf(order);
+            await _lab.StopAsync(request, signal: "SIGKILL");
+            await _lab.EndOf(request);
         }
 
         await DriverLab.Until("the network without containers is gone", () => Networks() == 1);
@@ -103,11 +103,11 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
     /// project that the component took over may be joined. No engine allows two networks with the same subnet.
     /// </summary>
     [Fact]
-    public async Task No_instance_joins_the_network_of_somebody_else_that_has_the_range_of_its_addresses()
+    public async Task An_instance_does_not_join_a_foreign_network_with_the_same_subnet()
     {
         Engine.Run("network", "create", "--subnet", Range, "--label", "com.docker.compose.project=shop", "shop_default");
-        var refusal = await Assert.ThrowsAsync<DriverException>(() => StartAsync("db", "exec sleep 100", isFixed: true));
-        Assert.Contains("'docker network rm shop_default'", refusal.Message, StringComparison.Ordinal);
+        var error = await Assert.ThrowsAsync<DriverException>(() => StartAsync("db", "exec sleep 100", isFixed: true));
+        Assert.Contains("'docker network rm shop_default'", error.Message, StringComparison.Ordinal);
 
         Engine.Run("network", "rm", "shop_default");
         Engine.Run("network", "create", "--subnet", Range, "--label", "com.docker.compose.project=core", "core_default");
@@ -124,10 +124,10 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
             {
                 await StartAsync("db", "exec sleep 100", instance: new InstanceId("many", number));
             }
-            catch (DriverException refusal)
+            catch (DriverException error)
             {
-                Assert.Contains("No subnet is left", refusal.Message, StringComparison.Ordinal);
-                Assert.Contains("prune", refusal.Message, StringComparison.Ordinal);
+                Assert.Contains("No subnet is left", error.Message, StringComparison.Ordinal);
+                Assert.Contains("prune", error.Message, StringComparison.Ordinal);
                 return;
             }
         }
@@ -137,35 +137,35 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
 
     private int Networks() => Engine.Run("network", "ls", "--format", "{{.Name}}").Split('\n').Count(name => name.StartsWith("pryvd", StringComparison.Ordinal));
 
-    private async Task<StartOrder> StartAsync(string part, string script, string network = "", InstanceId? instance = null, IReadOnlyList<PublishedPort>? ports = null, bool isFixed = false)
+    private async Task<StartRequest> StartAsync(string part, string script, string network = "", InstanceId? instance = null, IReadOnlyList<PublishedPort>? ports = null, bool isFixed = false)
     {
         var id = (instance ?? new InstanceId("core", 0)) with { Part = part };
-        var order = _lab.Shell(script, id);
-        order = order with
+        var request = _lab.Shell(script, id);
+        request = request with
         {
-            LogFolder = $"{order.LogFolder}.{part}",
-            Container = order.Container! with { Network = new ContainerNetwork(network, ["web", "db"], ["worker"], ports ?? []) { Range = isFixed ? Range : "", Addresses = isFixed ? new Dictionary<string, string> { [part] = Address } : [] } },
+            LogFolder = $"{request.LogFolder}.{part}",
+            Container = request.Container! with { Network = new ContainerNetwork(network, ["web", "db"], ["worker"], ports ?? []) { Range = isFixed ? Range : "", Addresses = isFixed ? new Dictionary<string, string> { [part] = Address } : [] } },
         };
-        await _lab.StartAsync(order);
-        return order;
+        await _lab.StartAsync(request);
+        return request;
     }
 
     /// <summary>Connects to a server from the node and returns its response.</summary>
-    private string Ask(string host, int port) => Engine.Beside(Busybox, "timeout", "5", Busybox, "nc", host, $"{port}");
+    private string QueryFromNode(string host, int port) => Engine.RunInNamespace(Busybox, "timeout", "5", Busybox, "nc", host, $"{port}");
 
     /// <summary>Connects to a server from a container and returns its response.</summary>
-    private async Task<string> Inside(StartOrder order, string host, int port = 80)
+    private async Task<string> QueryFromContainer(StartRequest request, string host, int port = 80)
     {
-        var said = "";
-        await DriverLab.Until($"{host} answers {order.Instance}", async () => (said = await Output(order, $"nc -w 2 {host} {port}")).Length > 0);
-        return said;
+        var response = "";
+        await DriverLab.Until($"{host} answers {request.Instance}", async () => (response = await Output(request, $"nc -w 2 {host} {port}")).Length > 0);
+        return response;
     }
 
-    private async Task<string> Output(StartOrder order, string script)
+    private async Task<string> Output(StartRequest request, string script)
     {
         var path = Path.Combine(_lab.Folder, "said");
         await File.WriteAllTextAsync(path, "");
-        _ = await _lab.Driver.RunAsync(new CommandOrder(["sh", "-c", script], new Dictionary<string, string>(), "/", null, 10_000, path, NullDevice.Path) { Inside = (order.Instance, order.Run) }, CancellationToken.None);
+        _ = await _lab.Driver.RunAsync(new CommandRequest(["sh", "-c", script], new Dictionary<string, string>(), "/", null, 10_000, path, NullDevice.Path) { Inside = (request.Instance, request.Run) }, CancellationToken.None);
         return (await File.ReadAllTextAsync(path)).Trim();
     }
 }

@@ -24,14 +24,14 @@ public static class TinyImage
     {
         var layer = Layer(ballast);
         var architecture = processor ?? (RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "amd64");
-        var facts = Encoding.UTF8.GetBytes(
+        var configJson = Encoding.UTF8.GetBytes(
             $$$"""{"architecture":"{{{architecture}}}","os":"linux","config":{"Env":["PATH=/bin","FROM_IMAGE=yes"],"Cmd":["sleep","1000"]{{{config}}}},"rootfs":{"type":"layers","diff_ids":["sha256:{{{Hash(layer)}}}"]},"history":[{"created_by":"test"}]}""");
         using var file = File.Create(path);
         using var archive = new TarWriter(file, TarEntryFormat.Ustar);
         Add(archive, "layer.tar", layer);
-        Add(archive, $"{Hash(facts)}.json", facts);
-        Add(archive, "manifest.json", Encoding.UTF8.GetBytes($$"""[{"Config":"{{Hash(facts)}}.json","RepoTags":["{{tag}}"],"Layers":["layer.tar"]}]"""));
-        return $"sha256:{Hash(facts)}";
+        Add(archive, $"{Hash(configJson)}.json", configJson);
+        Add(archive, "manifest.json", Encoding.UTF8.GetBytes($$"""[{"Config":"{{Hash(configJson)}}.json","RepoTags":["{{tag}}"],"Layers":["layer.tar"]}]"""));
+        return $"sha256:{Hash(configJson)}";
     }
 
     private static byte[] Layer(int ballast)

@@ -43,7 +43,7 @@ public sealed class TinyRegistry : IDisposable
             {
                 Answer(await _listener.GetContextAsync());
             }
-            catch (Exception over) when (over is HttpListenerException or ObjectDisposedException)
+            catch (Exception closed) when (closed is HttpListenerException or ObjectDisposedException)
             {
                 // The caller hung up, or the test has ended.
             }
@@ -53,9 +53,9 @@ public sealed class TinyRegistry : IDisposable
     private void Answer(HttpListenerContext call)
     {
         var path = call.Request.Url!.AbsolutePath;
-        var isKnown = call.Request.Headers["Authorization"] == _login;
+        var isAuthorized = call.Request.Headers["Authorization"] == _login;
         byte[]? body;
-        if (!isKnown)
+        if (!isAuthorized)
         {
             body = [];
             call.Response.StatusCode = 401;
@@ -73,7 +73,7 @@ public sealed class TinyRegistry : IDisposable
 
         call.Response.ContentType = body == _manifest ? ManifestType : "application/octet-stream";
         call.Response.ContentLength64 = body?.Length ?? 0;
-        if (!isKnown)
+        if (!isAuthorized)
         {
             call.Response.AddHeader("WWW-Authenticate", "Basic realm=\"tiny\"");
         }

@@ -1,0 +1,41 @@
+using Pryvd.Hosting;
+
+namespace Pryvd.Agent.Artifacts;
+
+/// <summary>
+/// Rejects an artifact that would use up the last free space of its disk. Instances and the node's log and state share that disk,
+/// so only the artifact should fail.
+/// </summary>
+/// <param name="folder">The target folder. Its disk is looked up for each check.</param>
+internal sealed class ArtifactSpaceCheck(string folder)
+{
+    private const int CheckIntervalBytes = 4 << 20;
+
+    private long _uncheckedBytes;
+
+    /// <exception cref="ArtifactException">Writing this many bytes would leave too little free space.</exception>
+    public void Require(long bytes)
+    {
+        var free = new DriveInfo(folder).AvailableFreeSpace;
+        if (free < bytes + FreeSpaceGuard.MinFreeBytes)
+        {
+            throw new ArtifactException(
+                $"No space for {Mebibytes(bytes)} MiB on the disk of {folder}: {Mebibytes(free)} MiB are free, and the last {Mebibytes(FreeSpaceGuard.MinFreeBytes)} MiB are reserved for the log and the state of this node. "
+                + "Free some space there, or lower artifact_space_mb; pryvd will retry.") { IsDiskFull = true };
+        }
+    }
+
+    /// <summary>Counts bytes that are about to be written, and checks the free space every 4 MiB.</summary>
+    /// <exception cref="ArtifactException">Too little free space remains.</exception>
+    public void BeforeWrite(int bytes)
+    {
+        _uncheckedBytes += bytes;
+        if (_uncheckedBytes >= CheckIntervalBytes)
+        {
+            _uncheckedBytes = 0;
+            Require(bytes);
+        }
+    }
+
+    private static long Mebibytes(long bytes) => (bytes + (1 << 20) - 1) >> 20;
+}

@@ -1,0 +1,33 @@
+using Pryvd.Agent.Runner;
+using Pryvd.Membership;
+using Pryvd.Model.Components;
+using Pryvd.Rpc;
+
+namespace Pryvd.Agent.Artifacts;
+
+/// <summary>
+/// Fetches the artifacts of a previous component version. Unlike an artifact that is being applied from a file, these may no
+/// longer exist in the cluster.
+/// </summary>
+internal sealed class RollbackArtifacts(NodeHost host, ArtifactStore store)
+{
+    /// <summary>Ensures that this node has the version's artifacts, so that other nodes can fetch them from here.</summary>
+    /// <exception cref="Grpc.Core.RpcException">No node delivered an artifact.</exception>
+    public async Task RequireAsync(ComponentSpec spec, long version, CancellationToken cancel)
+    {
+        var session = host.RequireSession();
+        using var fetcher = new ArtifactFetcher(store, sha256 => AgentContext.PeersFor(session, sha256));
+        foreach (var artifact in spec.Artifacts)
+        {
+            try
+            {
+                await fetcher.FetchAsync(artifact, () => { }, cancel);
+            }
+            catch (ArtifactException failure)
+            {
+                throw Errors.Conflict(
+                    $"Version {version} of {spec.Name} cannot be restored, because its artifact {artifact.Name} is gone: {failure.Message} Nothing was changed; apply its file again, which uploads the artifact.");
+            }
+        }
+    }
+}

@@ -1,0 +1,55 @@
+using System.Collections.Immutable;
+using Pryvd.Agent.Drivers;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Core;
+
+/// <summary>
+/// Tracks the crashes of an instance under one assignment, and derives the backoff and the crash loop state from them (H5).
+/// </summary>
+/// <param name="Streak">Number of crashes since a run last survived the whole window.</param>
+/// <param name="RecentCrashes">Times of the latest crashes within the window, on CLOCK_BOOTTIME.</param>
+/// <param name="IsLoop">Whether the instance is in a crash loop. Cleared when a run survives the whole window.</param>
+/// <param name="NextAtMs">Earliest time of the next start.</param>
+public sealed record CrashHistory(int Streak, ImmutableArray<long> RecentCrashes, bool IsLoop, long NextAtMs)
+{
+    /// <summary>
+    /// This many consecutive runs that never pass their checks also count as a crash loop. Such runs fail too slowly to reach the
+    /// limit within the window.
+    /// </summary>
+    private const int MaxNeverHealthy = 2;
+
+    public static readonly CrashHistory Empty = new(0, [], false, 0);
+
+    /// <summary>The history for a restarted daemon that finds a recorded crash loop.</summary>
+    public static CrashHistory Looping(RestartPolicy policy) => new(policy.LoopCrashes, [], true, 0);
+
+    /// <summary>Number of consecutive runs that never passed their checks.</summary>
+    public int NeverHealthy { get; init; }
+
+    /// <summary>Total number of crashes.</summary>
+    public int Failures { get; init; }
+
+    /// <summary>Returns the history with one more crash.</summary>
+    /// <param name="wasNeverHealthy">Whether the run was stopped because its checks never passed.</param>
+    public CrashHistory Crashed(DriverInstance run, RestartPolicy policy, bool wasNeverHealthy = false)
+    {
+        var end = run.End!.EndedBootMs;
+        var neverHealthy = wasNeverHealthy ? NeverHealthy + 1 : 0;
+        var survivedWindow = !wasNeverHealthy && end - run.StartedBootMs >= policy.LoopWindowMs;
+        var streak = survivedWindow ? 1 : Streak + 1;
+        ImmutableArray<long> recent = [.. RecentCrashes.Append(end).Where(at => at > end - policy.LoopWindowMs).TakeLast(policy.LoopCrashes)];
+        return new CrashHistory(
+            streak, recent, (IsLoop && !survivedWindow) || recent.Length >= policy.LoopCrashes || neverHealthy >= MaxNeverHealthy, end + Backoff.Delay(streak, policy.FirstDelayMs, policy.LastDelayMs))
+        {
+            NeverHealthy = neverHealthy,
+            Failures = Failures + 1,
+        };
+    }
+
+    /// <summary>
+    /// How long an instance in a crash loop must run before it counts as healthy. Crashes further apart than this would not form
+    /// a loop.
+    /// </summary>
+    public static int StableAfterMs(RestartPolicy policy) => policy.LoopWindowMs / Math.Max(1, policy.LoopCrashes);
+}

@@ -1,0 +1,235 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Pryvd.Agent.Drivers;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Core;
+
+/// <summary>The agent's runtime state of one instance. Each change replaces the whole record.</summary>
+public sealed record InstanceRuntime(InstanceId Instance)
+{
+    private const int MaxRememberedExits = 16;
+
+    /// <summary>Null when the instance is not assigned to this node.</summary>
+    public Assignment? Assignment { get; init; }
+
+    /// <summary>The version that the assignment requires.</summary>
+    public VersionKey? Version { get; init; }
+
+    /// <summary>The most recently loaded configuration, possibly for a previous assignment. Null until the first load.</summary>
+    public Configuration? LastConfiguration { get; init; }
+
+    /// <summary>The configuration of the current assignment, or null while it is not loaded yet.</summary>
+    public Configuration? Configuration => LastConfiguration is { } last && (last == Configuration.None || last.IsFor(Assignment!)) ? last : null;
+
+    /// <summary>The <see cref="Core.Configuration.ContentHashes"/> that the last run has received.</summary>
+    public ImmutableSortedDictionary<string, string> NotifiedHashes { get; init; } = Core.Configuration.NoHashes;
+
+    /// <summary>The run that is currently being notified of changed files.</summary>
+    public long? ReloadingRun { get; init; }
+
+    /// <summary>The reason why the current run could not be notified of changed files.</summary>
+    public string ReloadError { get; init; } = "";
+
+    /// <summary>The status that the cluster has recorded under this assignment.</summary>
+    public InstanceStatus? Recorded { get; init; }
+
+    /// <summary>Live runs, the oldest first. More than one is an error, which the next steps correct.</summary>
+    public ImmutableList<DriverInstance> Alive { get; init; } = [];
+
+    /// <summary>A run that an earlier daemon process started.</summary>
+    public long? AdoptedRun { get; init; }
+
+    /// <summary>The run that is draining before its stop, and since when, on CLOCK_BOOTTIME.</summary>
+    public (long Run, long SinceMs)? Draining { get; init; }
+
+    /// <summary>Runs for which a stop was requested.</summary>
+    public ImmutableSortedSet<long> StopRequested { get; init; } = [];
+
+    /// <summary>The latest runs known to have exited, so that a stale listing cannot mark them as alive again.</summary>
+    public ImmutableList<long> Ended { get; init; } = [];
+
+    /// <summary>
+    /// Exited runs whose records the driver still keeps. They are released only at the next start, so that a restarted daemon
+    /// still finds the last exit.
+    /// </summary>
+    public ImmutableList<long> RetainedExits { get; init; } = [];
+
+    public DriverInstance? LastEnd { get; init; }
+
+    /// <summary>The last run whose exit was evaluated for the restart counter.</summary>
+    public long? LastCountedRun { get; init; }
+
+    /// <summary>The run number of a start in progress.</summary>
+    public long? Starting { get; init; }
+
+    public FolderStatus Folder { get; init; } = FolderStatus.Unknown;
+
+    public CrashHistory Crashes { get; init; } = CrashHistory.Empty;
+
+    public FailedAttempt? StartFailure { get; init; }
+
+    public GrantedLease? Lease { get; init; }
+
+    /// <summary>
+    /// A lease of an earlier incarnation of this node, under which the instance may still be running undetected.
+    /// </summary>
+    public InheritedLease? PreviousLease { get; init; }
+
+    /// <summary>The latest lease expiry that this daemon asked the driver to set. The call may still be in flight.</summary>
+    public long RequestedLeaseEndMs { get; init; }
+
+    /// <summary>When the driver was last asked to shorten a lease.</summary>
+    public long? ShortenedAtMs { get; init; }
+
+    public HealthResult? Health { get; init; }
+
+    /// <summary>The reason why the checks of a starting run have not passed yet.</summary>
+    public string CheckError { get; init; } = "";
+
+    /// <summary>The failed check result of a run that was stopped because of it. That run's exit counts as a crash.</summary>
+    public HealthResult? StoppedUnhealthy { get; init; }
+
+    /// <summary>The role that is being applied to a run, or for which data is being copied from the primary.</summary>
+    public string? PendingRole { get; init; }
+
+    /// <summary>The <see cref="RoleInfo.Fingerprint"/> for which data was already copied for the next start.</summary>
+    public string? SyncedRole { get; init; }
+
+    /// <summary>The run for which an operator requested a restart.</summary>
+    public long? RunToRestart { get; init; }
+
+    /// <summary>A run that failed to change its role and is therefore restarted in the new role.</summary>
+    public long? RoleChangeFailedRun { get; init; }
+
+    public ReplicaPosition? Position { get; init; }
+
+    /// <summary>The run whose checks are running.</summary>
+    public long? Watched { get; init; }
+
+    /// <summary>The run whose version is being verified.</summary>
+    public long? Verifying { get; init; }
+
+    /// <summary>The run whose version was verified, and the result.</summary>
+    public HealthResult? Verified { get; init; }
+
+    /// <summary>Whether the home may contain data of users who were removed from the instance.</summary>
+    public bool HasRemovedUsers { get; init; }
+
+    /// <summary>The run that is deleting the data of removed users.</summary>
+    public long? Deleting { get; init; }
+
+    /// <summary>The last failure to delete the data of removed users, or null.</summary>
+    public FailedAttempt? DeleteFailure { get; init; }
+
+    /// <summary>Whether its data may be frozen, so that the thaw hook must run before it serves.</summary>
+    public bool NeedsThaw { get; init; }
+
+    /// <summary>The run for which the thaw hook is running.</summary>
+    public long? Thawing { get; init; }
+
+    public FailedAttempt? ThawFailure { get; init; }
+
+    /// <summary>The latest status that the agent computed.</summary>
+    public LocalStatus? Status { get; init; }
+
+    public DriverInstance? Current => Alive.Count == 0 ? null : Alive[^1];
+
+    public bool IsIdle => Alive.Count == 0 && Starting is null;
+
+    /// <summary>
+    /// Whether the instance must run at each boot and has not run since this boot. The driver only has an exit time for runs that
+    /// exited during this boot.
+    /// </summary>
+    public bool AwaitsBoot => Assignment is { Spec.EachBoot: true } && LastEnd is not { End: { EndedBootMs: > 0, Cause: not RunEndCause.NotStarted } };
+
+    /// <summary>
+    /// The latest time until which a run may continue, on CLOCK_BOOTTIME. Covers the driver's last listing, later requests and
+    /// earlier grants.
+    /// </summary>
+    public long LeasedUntilMs => Math.Max(Math.Max(RequestedLeaseEndMs, PreviousLease?.EndBootMs ?? 0), Alive.Select(r => r.LeaseEndBootMs ?? 0).DefaultIfEmpty(0).Max());
+
+    public bool HasEnded(long run) => Ended.Contains(run);
+
+    public InstanceRuntime WithAlive(DriverInstance run) => HasEnded(run.Run)
+        ? this
+        : this with { Alive = [.. Alive.RemoveAll(r => r.Run == run.Run).Append(run).OrderBy(r => r.Run)] };
+
+    public InstanceRuntime WithEnd(DriverInstance run) => this with
+    {
+        Alive = Alive.RemoveAll(r => r.Run == run.Run),
+        StopRequested = StopRequested.Remove(run.Run),
+        Ended = [.. Ended.Append(run.Run).TakeLast(MaxRememberedExits)],
+        RetainedExits = [.. RetainedExits.Append(run.Run).Distinct()],
+        LastEnd = LastEnd is { } last && last.Run > run.Run ? last : run,
+    };
+
+    /// <summary>Whether a run belongs to the current assignment, in any version.</summary>
+    public bool BelongsToAssignment(DriverInstance run) => Assignment is { } assignment && assignment.Covers(run.Generation);
+
+    /// <summary>Whether a run exactly matches the assignment.</summary>
+    public bool IsUpToDate(DriverInstance run) => Assignment is { } assignment && BelongsToAssignment(run) && run.SpecVersion == assignment.RunVersion && (run.Restart >= assignment.Restart || IsRestartSkipped(assignment));
+
+    /// <summary>
+    /// Whether configuration that is read only at start has changed. A run without a recorded hash counts as up to date.
+    /// </summary>
+    public bool NeedsRestart =>
+        Configuration is { } configuration && NotifiedHashes.TryGetValue(Core.Configuration.StartKey, out var notified) && configuration.ContentHashes.GetValueOrDefault(Core.Configuration.StartKey) is { } hash && hash != notified;
+
+    /// <summary>
+    /// Whether the last restart skipped the current run. A later change of the run's inputs waits for the next restart.
+    /// </summary>
+    private bool IsRestartSkipped(Assignment assignment) => assignment.RestartsChanged && NotifiedHashes.GetValueOrDefault(Core.Configuration.SkippedRestartKey) == RestartKey(assignment);
+
+    public static string RestartKey(Assignment assignment) => assignment.Restart.ToString(CultureInfo.InvariantCulture);
+}
+
+/// <summary>The status of an instance's home or scratch folder.</summary>
+/// <param name="RecheckAtMs">When to check the folder again. A ready folder is checked only before the next start after this
+/// time.</param>
+public sealed record FolderStatus(FolderStage Stage, string Reason, int Failures, long RecheckAtMs)
+{
+    public static readonly FolderStatus Unknown = new(FolderStage.Unknown, "", 0, 0);
+}
+
+public enum FolderStage
+{
+    Unknown,
+    Creating,
+    Ready,
+    Failed,
+    DataLost,
+}
+
+/// <summary>A failed attempt, such as a start, and when to retry it.</summary>
+public sealed record FailedAttempt(string Reason, int Failures, long RetryAtMs)
+{
+    public StatusReason Note { get; init; }
+}
+
+/// <summary>A lease that the leader granted to this node.</summary>
+public sealed record GrantedLease(AssignmentStamp Stamp, long EndBootMs, long TtlMs)
+{
+    /// <summary>Whether enough of the lease remains for a start: the next report must be able to renew it.</summary>
+    public bool IsFreshFor(AssignmentStamp stamp, long nowBootMs) => Stamp == stamp && EndBootMs - nowBootMs >= Math.Max(1, TtlMs / 3);
+}
+
+/// <summary>The last result of a run's checks.</summary>
+public sealed record HealthResult(long Run, bool Healthy, string Detail)
+{
+    /// <summary>Whether the run was healthy at any time.</summary>
+    public bool WasHealthy { get; init; } = Healthy;
+
+    public StatusReason Note { get; init; }
+}
+
+/// <summary>The agent's status of an instance.</summary>
+public sealed record LocalStatus(long Generation, long SpecVersion, long Restart, InstanceState State, string Detail, bool HomeMade)
+{
+    public const int MaxDetail = 500;
+
+    public StatusReason Note { get; init; }
+
+    /// <summary>Whether the change must be reported immediately. A change of the detail alone can wait.</summary>
+    public bool IsTransitionFrom(LocalStatus? previous) => previous is null || this with { Detail = previous.Detail, Note = previous.Note } != previous;
+}

@@ -1,0 +1,108 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Json;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Core;
+
+/// <summary>
+/// Replaces variable values in messages with the original text from the component file. Any user of the machine can read
+/// messages, and a value may be a secret. Every message that quotes a command, an environment or program output must pass through
+/// this class.
+/// </summary>
+public sealed class Redactor
+{
+    /// <summary>For programs without variables.</summary>
+    public static readonly Redactor None = new(() => []);
+
+    /// <summary>Shorter values are not redacted, because they would match in too many messages.</summary>
+    private const int MinValueLength = 3;
+
+    /// <summary>Messages shorter than this are never truncated.</summary>
+    private const int MinTruncatedLength = 499;
+
+    /// <summary>Maps each value to its replacement, longest value first. Built on first use.</summary>
+    private readonly Lazy<IReadOnlyDictionary<string, string>> _replacements;
+
+    private readonly Lazy<SearchValues<string>> _values;
+
+    private Redactor(Func<IEnumerable<KeyValuePair<string, string>>> written)
+    {
+        _replacements = new(() => new OrderedDictionary<string, string>(written().Where(item => item.Key.Trim().Length >= MinValueLength && item.Key != item.Value).OrderByDescending(item => item.Key.Length), StringComparer.Ordinal));
+        _values = new(() => SearchValues.Create([.. _replacements.Value.Keys], StringComparison.Ordinal));
+    }
+
+    /// <summary>Creates a redactor for a component.</summary>
+    /// <param name="environment">The environment used to interpolate the spec.</param>
+    /// <param name="configuration">The variables and secrets used to interpolate the spec.</param>
+    public static Redactor Create(ComponentSpec spec, IReadOnlyDictionary<string, string> environment, Configuration configuration) => new(() =>
+    {
+        var written = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (json, name) in configuration.Secrets)
+        {
+            Fragments(json).ToList().ForEach(fragment => written[fragment] = $"${{{name}}}");
+        }
+
+        foreach (var text in ClusterVariables.ExpandableStrings(spec).Where(text => Placeholders.NamesIn(text).Any(name => IsVariable(name, spec))))
+        {
+            written[StartRequestBuilder.Interpolate(text, environment, configuration.Values)] = text;
+        }
+
+        return written;
+    });
+
+    /// <summary>Returns the redacted message. Truncate only afterwards, so that no part of a value remains.</summary>
+    public string Redact(string message)
+    {
+        var builder = new StringBuilder();
+        var done = 0;
+        for (int at; (at = message.AsSpan(done).IndexOfAny(_values.Value)) >= 0;)
+        {
+            var start = done + at;
+            var found = _replacements.Value.First(item => message.AsSpan(start).StartsWith(item.Key, StringComparison.Ordinal));
+            builder.Append(message, done, at).Append(found.Value);
+            done = start + found.Key.Length;
+        }
+
+        var redacted = builder.Append(message, done, message.Length - done).ToString();
+        return message.Length < MinTruncatedLength ? redacted : RedactTruncatedValue(redacted);
+    }
+
+    /// <summary>A program or container engine may have truncated its own message in the middle of a value.</summary>
+    private string RedactTruncatedValue(string message)
+    {
+        foreach (var (filled, written) in _replacements.Value)
+        {
+            for (var length = Math.Min(filled.Length - 1, message.Length); length > MinValueLength; length--)
+            {
+                if (message.AsSpan().EndsWith(filled.AsSpan(0, length), StringComparison.Ordinal))
+                {
+                    return $"{message[..^length]}{written}";
+                }
+            }
+        }
+
+        return message;
+    }
+
+    private static bool IsVariable(string name, ComponentSpec spec) => ClusterVariables.IsName(name)
+        || (spec.Environment.TryGetValue(name, out var value) && Placeholders.NamesIn(value).Any(ClusterVariables.IsName));
+
+    /// <summary>Splits a secret into fragments, because a program may quote one line of a key or one value of a map.</summary>
+    private static IEnumerable<string> Fragments(string json)
+    {
+        using var document = JsonDocument.Parse(json);
+        List<string> values = [ExtraVar.Unquote(json), .. ScalarValues(document.RootElement)];
+        return [.. values.Concat(values.SelectMany(text => text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))).Distinct(StringComparer.Ordinal)];
+    }
+
+    private static IEnumerable<string> ScalarValues(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.Object => value.EnumerateObject().SelectMany(item => ScalarValues(item.Value)),
+        JsonValueKind.Array => value.EnumerateArray().SelectMany(ScalarValues),
+        JsonValueKind.String => [value.GetString()!],
+        JsonValueKind.Number => [value.GetRawText()],
+        _ => [],
+    };
+}

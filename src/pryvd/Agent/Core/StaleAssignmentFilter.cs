@@ -1,0 +1,41 @@
+using System.Globalization;
+using Pryv.Consensus;
+
+namespace Pryvd.Agent.Core;
+
+/// <summary>
+/// Decides whether this node may act on the assignments of a state. A state can be older than one that was already accepted: the
+/// node lost its data and is catching up, or the cluster was recovered from a survivor that was behind. Such a state must not
+/// stop running instances or create a home a second time.
+/// </summary>
+public static class StaleAssignmentFilter
+{
+    /// <summary>Returns the reason why the assignments cannot be accepted yet, or null if they can.</summary>
+    /// <param name="assignments">The assignments in the currently applied state.</param>
+    /// <param name="through">The newest assignment accepted so far.</param>
+    /// <param name="confirmed">Epoch and applied index of the leader that replied last, or null if none has.</param>
+    public static string? FindRejection(NodeAssignments assignments, AssignmentStamp through, (Epoch Epoch, LogIndex Applied)? confirmed)
+    {
+        if (!assignments.IsNodeKnown)
+        {
+            return "the local state does not include this node yet; it is still catching up";
+        }
+
+        if (assignments.Epoch < through.Epoch)
+        {
+            return string.Create(
+                CultureInfo.InvariantCulture, $"the local state is from epoch {assignments.Epoch.Value}, but assignments of epoch {through.Epoch.Value} were already accepted");
+        }
+
+        if (assignments.Epoch > through.Epoch)
+        {
+            return confirmed is { } leader && leader.Epoch == assignments.Epoch && assignments.Applied >= leader.Applied
+                ? null
+                : string.Create(CultureInfo.InvariantCulture, $"no assignment of epoch {assignments.Epoch.Value} was accepted yet, and its leader has not confirmed that the local state is current");
+        }
+
+        return assignments.Applied.Value < through.Generation
+            ? string.Create(CultureInfo.InvariantCulture, $"the local state is at index {assignments.Applied.Value}, but an assignment of index {through.Generation} was already accepted")
+            : null;
+    }
+}

@@ -1,0 +1,54 @@
+namespace Pryvd.Agent.Core;
+
+/// <summary>The installation progress of a version on this node.</summary>
+public enum VersionStage
+{
+    /// <summary>The version has not been examined since the daemon started.</summary>
+    Unknown,
+
+    /// <summary>The local files are being checked. Existing files are not fetched again.</summary>
+    Checking,
+    Fetching,
+    Preparing,
+
+    /// <summary>The version is installed, and its <c>release</c> hook is running.</summary>
+    Releasing,
+    Ready,
+    Failed,
+}
+
+/// <summary>The installation state of a version, including when to retry after a failure.</summary>
+/// <param name="Failures">Number of consecutive failures.</param>
+/// <param name="RetryAtMs">On CLOCK_BOOTTIME. Null if only a new assignment triggers a retry.</param>
+public sealed record VersionInstallState(VersionStage Stage, string Reason, int Failures, long? RetryAtMs)
+{
+    public static readonly VersionInstallState Unknown = new(VersionStage.Unknown, "", 0, null);
+
+    private const int FirstDelayMs = 1_000;
+    private const int LastDelayMs = 60_000;
+
+    /// <summary>
+    /// Prepare steps have side effects, so their retries are limited. Fetching is retried indefinitely with backoff, because
+    /// peers return and disk space is freed.
+    /// </summary>
+    private const int MaxPrepareFailures = 5;
+
+    /// <summary>How many of the <see cref="Failures"/> were in a prepare step.</summary>
+    public int PrepareFailures { get; init; }
+
+    public bool IsInProgress => Stage is VersionStage.Checking or VersionStage.Fetching or VersionStage.Preparing;
+
+    public VersionInstallState Started() => this with { Stage = VersionStage.Checking };
+
+    public VersionInstallState Failed(string reason, bool isPermanent, long nowMs)
+    {
+        var failures = Failures + 1;
+        var prepareFailures = PrepareFailures + (Stage == VersionStage.Preparing ? 1 : 0);
+        var isAbandoned = prepareFailures >= MaxPrepareFailures;
+        return new VersionInstallState(
+            VersionStage.Failed,
+            isAbandoned ? $"{reason} It failed {MaxPrepareFailures} times and will not be retried automatically: apply a corrected file, or restart the component." : reason,
+            failures,
+            isPermanent || isAbandoned ? null : nowMs + Backoff.Delay(failures, FirstDelayMs, LastDelayMs)) { PrepareFailures = prepareFailures };
+    }
+}

@@ -1,0 +1,53 @@
+using Pryvd.Hosting;
+
+namespace Pryvd.Agent.Data;
+
+/// <summary>
+/// Makes the component's user the owner of a program's folder and its contents. Only root can enter the folder during the change,
+/// and the folder itself is changed last. If the node crashes in between, root still owns the folder and the next start repeats
+/// the change.
+/// </summary>
+internal static class HomeOwnership
+{
+    private const UnixFileMode SetIds = UnixFileMode.SetUser | UnixFileMode.SetGroup;
+
+    /// <summary>Fixes the ownership before a start, while the instance is not running.</summary>
+    /// <param name="folder">An existing folder.</param>
+    /// <param name="account">Null if the component names no user, in which case the original owners are restored.</param>
+    /// <param name="marker">Null if the folder is not a home.</param>
+    /// <exception cref="IOException">An owner could not be changed.</exception>
+    public static void Ensure(string folder, UserAccount? account, HomeMarker? marker)
+    {
+        var (originalOwners, isRecorded) = (new OriginalOwners(folder), marker is { Before: not null });
+        if (account is not null && (UserAccount.OwnerOf(folder) != account.User || (isRecorded && !marker!.IsGiven)))
+        {
+            var owner = FileStat.FromPath(folder)!;
+            originalOwners.Save(marker?.Before);
+            Change(folder, marker is null ? null : marker with { Before = marker.Before ?? new HomeMarker.Owner(owner.Owner, owner.Group), IsGiven = true }, () => account.Chown(folder, recursive: true));
+        }
+        else if (account is null && (originalOwners.IsSaved || isRecorded))
+        {
+            // The list of owners is not copied when a home moves, so it may have to be recreated.
+            originalOwners.Save(marker?.Before);
+            Change(folder, marker is null ? null : marker with { Before = null, IsGiven = false }, originalOwners.Restore);
+        }
+    }
+
+    private static void Change(string folder, HomeMarker? marker, Action changeOwner)
+    {
+        var mode = FileStat.FromPath(folder)!.Mode;
+        UserAccount.Root.Chown(folder, recursive: false);
+        File.SetUnixFileMode(folder, mode & (UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute));
+        marker?.Write(folder);
+        changeOwner();
+        try
+        {
+            File.SetUnixFileMode(folder, mode);
+        }
+        catch (UnauthorizedAccessException) when ((mode & SetIds) != 0)
+        {
+            // systemd forbids the daemon to set these bits, and the kernel clears them when the owner changes.
+            File.SetUnixFileMode(folder, mode & ~SetIds);
+        }
+    }
+}

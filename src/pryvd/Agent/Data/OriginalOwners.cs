@@ -1,0 +1,93 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text;
+using Pryvd.Hosting;
+
+namespace Pryvd.Agent.Data;
+
+/// <summary>
+/// Records the file owners in an instance's folder before everything is changed to the component's user. A program that starts as
+/// root and switches to its own user needs the original owners back when the component no longer names a user. The list is stored
+/// next to the folder, out of the instance's reach. Entries are NUL-terminated "USER GROUP PATH": first the folder itself, then
+/// each file with a different owner.
+/// </summary>
+internal sealed class OriginalOwners(string folder)
+{
+    private readonly string _list = $"{folder}~owners";
+
+    public bool IsSaved => File.Exists(_list);
+
+    /// <summary>
+    /// Writes the list. An existing list is kept, because it has the owners from before the first change of user.
+    /// </summary>
+    /// <param name="owner">The folder's original owner, or null to use the current one.</param>
+    /// <exception cref="IOException">The list could not be written.</exception>
+    public void Save(HomeMarker.Owner? owner = null)
+    {
+        if (IsSaved)
+        {
+            return;
+        }
+
+        var (part, top) = ($"{_list}.part", FileStat.FromPath(folder)!);
+        string[] findArguments = [folder, "-mindepth", "1", "(", "!", "-uid", $"{top.Owner}", "-o", "!", "-gid", $"{top.Group}", ")", "-printf", @"%U %G %P\0"];
+        using (var file = File.Create(part))
+        {
+            file.Write(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{owner?.User ?? top.Owner} {owner?.Group ?? top.Group} \0")));
+            using var find = Process.Start(new ProcessStartInfo("find", findArguments) { RedirectStandardOutput = true })!;
+            find.StandardOutput.BaseStream.CopyTo(file);
+            find.WaitForExit();
+            if (find.ExitCode != 0)
+            {
+                throw new IOException($"The owners of the files in {folder} could not be read.");
+            }
+        }
+
+        DurableFile.Flush(part);
+        DurableFile.Rename(part, _list);
+    }
+
+    /// <summary>Deletes the list after the folder was replaced or deleted.</summary>
+    public void Discard() => File.Delete(_list);
+
+    /// <summary>
+    /// Restores the recorded owners. Files created since then get the folder's owner. Does nothing if there is no list.
+    /// </summary>
+    /// <exception cref="IOException">An owner could not be restored. The next call retries.</exception>
+    public void Restore()
+    {
+        if (!IsSaved)
+        {
+            return;
+        }
+
+        using (var list = new StreamReader(_list, Encoding.Latin1))
+        {
+            var top = ReadEntry(list) ?? throw new IOException($"{_list} is damaged. Change the owner of {folder} to the user that its program writes as, and delete the damaged file.");
+            DirectoryTree.ChownRecursive(folder, top.User, top.Group, CopiedHome.BackupSnapshotsOf(folder));
+            var names = new SafeChown(folder, CopiedHome.BackupSnapshotsOf(folder));
+            while (ReadEntry(list) is { } other)
+            {
+                names.Chown(other.Path, other.User, other.Group);
+            }
+        }
+
+        DurableFile.Delete(_list);
+    }
+
+    /// <summary>File names are arbitrary bytes, so each character represents one byte.</summary>
+    private static Entry? ReadEntry(StreamReader list)
+    {
+        var text = new StringBuilder();
+        for (int read; (read = list.Read()) > 0;)
+        {
+            text.Append((char)read);
+        }
+
+        return text.ToString().Split(' ', 3) is [var user, var group, var path] && uint.TryParse(user, CultureInfo.InvariantCulture, out var owner) && uint.TryParse(group, CultureInfo.InvariantCulture, out var ownerGroup)
+            ? new Entry(owner, ownerGroup, path)
+            : null;
+    }
+
+    private sealed record Entry(uint User, uint Group, string Path);
+}

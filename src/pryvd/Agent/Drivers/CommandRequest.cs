@@ -1,0 +1,43 @@
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Drivers;
+
+/// <summary>A short-lived command that runs in the same way as instances.</summary>
+/// <param name="Command">Absolute path of the executable, followed by its arguments.</param>
+/// <param name="Environment">The complete environment.</param>
+/// <param name="User">Null for the daemon's user.</param>
+/// <param name="TimeoutMs">After this time the command and all its child processes are killed.</param>
+/// <param name="Output">Path for standard output.</param>
+/// <param name="Error">Path for standard error.</param>
+public sealed record CommandRequest(
+    IReadOnlyList<string> Command, IReadOnlyDictionary<string, string> Environment, string WorkingDirectory, string? User, int TimeoutMs, string Output, string Error)
+{
+    /// <summary>
+    /// The run in whose container the command executes, using that container's executables and environment. Null to execute on
+    /// the host.
+    /// </summary>
+    public (InstanceId Instance, long Run)? Inside { get; init; }
+
+    /// <summary>Path for standard input, or null for none.</summary>
+    public string? Input { get; init; }
+
+    /// <summary>
+    /// Terminal size for a command in a container, or null for no terminal. A terminal merges standard output and standard error.
+    /// </summary>
+    public (int Columns, int Rows)? Terminal { get; init; }
+
+    /// <summary>Resource limits for a command on the host.</summary>
+    public ResourceLimits Limits { get; init; } = ResourceLimits.None;
+
+    /// <summary>Optional callback that receives a handle for controlling the running command.</summary>
+    public Action<RunningCommand>? OnStarted { get; init; }
+}
+
+/// <summary>Controls a running command. Calls have no effect if the command has exited or the driver is too old.</summary>
+/// <param name="SignalAsync">Sends a signal to the command and all its child processes.</param>
+/// <param name="ResizeAsync">Sets the columns and rows of the terminal.</param>
+public sealed record RunningCommand(Func<int, Task> SignalAsync, Func<int, int, Task> ResizeAsync);
+
+/// <summary>The result of a command.</summary>
+/// <param name="ExitCode">Null if the command was killed at its timeout.</param>
+public sealed record CommandExit(int? ExitCode);

@@ -1,0 +1,64 @@
+using System.Diagnostics;
+using Pryvd.Guard;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Drivers;
+
+/// <summary>
+/// Stops a guard and all its runs. Instances normally outlive the daemon (invariant 9), but they should stop together with a
+/// development cluster.
+/// </summary>
+public static class GuardShutdown
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly StopPolicy Stop = new("SIGTERM", 3_000);
+
+    /// <summary>
+    /// Stops all runs of the node's guard, then the guard itself. Does nothing if there is no guard. Returns a warning if
+    /// something may still be running, or null.
+    /// </summary>
+    public static async Task<string?> RunAsync(string dataDir)
+    {
+        var folder = GuardFolder.In(dataDir);
+        using var timeout = new CancellationTokenSource(Timeout);
+        if (await GuardConnection.TryOpenAsync(folder.Address(), timeout.Token) is not { } connection)
+        {
+            return null;
+        }
+
+        await connection.DisposeAsync();
+        try
+        {
+            await using var driver = new GuardDriver(dataDir);
+            await StopRunsAsync(driver, timeout.Token);
+            using var kill = Process.Start(new ProcessStartInfo("kill", ["-TERM", folder.LockHolderPid()]) { RedirectStandardError = true })!;
+            await kill.WaitForExitAsync(timeout.Token);
+            return null;
+        }
+        catch (Exception failure) when (failure is DriverException or OperationCanceledException)
+        {
+            return $"Some components of {dataDir} may still run: {failure.Message}";
+        }
+    }
+
+    private static async Task StopRunsAsync(GuardDriver driver, CancellationToken ct)
+    {
+        for (; ; )
+        {
+            var runs = await driver.ListAsync(ct);
+            var alive = runs.Where(r => r.End is null).ToList();
+            if (alive.Count == 0)
+            {
+                return;
+            }
+
+            foreach (var run in alive)
+            {
+                await driver.StopAsync(run.Instance, run.Run, Stop, ct);
+            }
+
+            await Task.Delay(PollInterval, ct);
+        }
+    }
+}

@@ -1,0 +1,68 @@
+using System.Runtime.CompilerServices;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Drivers;
+
+/// <summary>Defers using the driver until it is needed, so that a node without components does not start a guard.</summary>
+/// <param name="folder">Exists once the driver has run anything on this node.</param>
+internal sealed class LazyDriver(IDriver inner, string folder) : IDriver
+{
+    private readonly TaskCompletionSource _needed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public async Task<IReadOnlyList<DriverInstance>> ListAsync(CancellationToken ct) => IsNeeded() ? await inner.ListAsync(ct) : [];
+
+    public Task<DriverInstance> StartAsync(StartRequest request, CancellationToken ct)
+    {
+        _needed.TrySetResult();
+        return inner.StartAsync(request, ct);
+    }
+
+    public Task StopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct) => inner.StopAsync(instance, run, stop, ct);
+
+    public Task SetLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct) => inner.SetLeaseAsync(instance, run, leaseEndBootMs, ct);
+
+    public Task ShortenLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct) => inner.ShortenLeaseAsync(instance, run, leaseEndBootMs, ct);
+
+    public Task<string?> FindPortConflictAsync(InstanceId instance, long run, int port, CancellationToken ct) => inner.FindPortConflictAsync(instance, run, port, ct);
+
+    public Task SetStopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct) => inner.SetStopAsync(instance, run, stop, ct);
+
+    public async Task<CommandExit?> RunAsync(CommandRequest request, CancellationToken ct)
+    {
+        // Only the driver can run a command that has standard input.
+        if (request.Input is not null)
+        {
+            _needed.TrySetResult();
+        }
+
+        return IsNeeded() ? await inner.RunAsync(request, ct) : null;
+    }
+
+    public async Task<FrozenInstance?> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct) =>
+        IsNeeded() ? await inner.FreezeAsync(instance, maxDuration, ct) : new FrozenInstance(() => Task.FromResult(new FreezeResult(TimeSpan.Zero, null)));
+
+    public Task ForgetAsync(InstanceId instance, long run, CancellationToken ct) => inner.ForgetAsync(instance, run, ct);
+
+    public async IAsyncEnumerable<DriverInstance> WatchAsync([EnumeratorCancellation] CancellationToken ct)
+    {
+        if (!IsNeeded())
+        {
+            await _needed.Task.WaitAsync(ct);
+        }
+
+        await foreach (var ended in inner.WatchAsync(ct))
+        {
+            yield return ended;
+        }
+    }
+
+    private bool IsNeeded()
+    {
+        if (!_needed.Task.IsCompleted && Directory.Exists(folder))
+        {
+            _needed.TrySetResult();
+        }
+
+        return _needed.Task.IsCompleted;
+    }
+}

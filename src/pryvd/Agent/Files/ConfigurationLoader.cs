@@ -1,0 +1,217 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Text;
+using Fluid.Values;
+using Grpc.Core;
+using Pryvd.Agent.Core;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Specs;
+
+namespace Pryvd.Agent.Files;
+
+/// <summary>
+/// Loads one instance's configuration and records its inputs, so that it is loaded again only when one of them changes.
+/// </summary>
+internal sealed class ConfigurationLoader(Assignment assignment, TemplateData data, SecretCache secrets)
+{
+    /// <summary>Keeps a template that always times out from occupying the CPU.</summary>
+    private static readonly TimeSpan SlowRetryInterval = TimeSpan.FromSeconds(30);
+
+    private readonly Dictionary<string, ExtraVar?> _variables = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, TemplateList<TemplateInstance>> _instances = new(StringComparer.Ordinal);
+    private readonly RoleInfo? _role = data.RoleOf(assignment);
+    private TemplateList<TemplateNode>? _nodes;
+    private TemplateList<Route>? _routes;
+    private long _slowAt;
+
+    public Assignment Assignment => assignment;
+
+    /// <summary>
+    /// Whether a retry may succeed without any change: a secret could not be decrypted, a file could not be written, or a
+    /// template timed out.
+    /// </summary>
+    public bool MayRetry { get; private set; }
+
+    public IEnumerable<VarName> Secrets => _variables.Values.OfType<ExtraVar>().Where(item => item.IsSecret).Select(item => item.Name);
+
+    /// <summary>
+    /// Returns the names of the decrypted secrets, keyed by JSON value. Includes secrets used only in files, because the
+    /// instance's programs may print them.
+    /// </summary>
+    public IReadOnlyDictionary<string, string> OpenSecrets()
+    {
+        var open = new Dictionary<string, string>(StringComparer.Ordinal);
+        var ofFiles = TemplateVariables.RequiredBy(assignment.Spec).SelectMany(TemplateVariables.Prefixes).Select(key => data.Variable(assignment.Instance.Component, key));
+        foreach (var item in _variables.Values.Concat(ofFiles).OfType<ExtraVar>().Where(item => item.IsSecret))
+        {
+            secrets.CachedValues(item).ToList().ForEach(json => open[json] = ClusterVariables.Prefix + item.Name.Key);
+        }
+
+        return open;
+    }
+
+    public bool IsUpToDate(TemplateData now) => (!MayRetry || (_slowAt != 0 && Stopwatch.GetElapsedTime(_slowAt) < SlowRetryInterval))
+        && (now.Self.Address, now.Self.Bind) == (data.Self.Address, data.Self.Bind)
+        && _variables.All(item => ReferenceEquals(now.Variable(assignment.Instance.Component, item.Key), item.Value))
+        && _instances.All(item => ReferenceEquals(now.Instances(item.Key), item.Value))
+        && (_role?.IsEquivalentTo(now.RoleOf(assignment)) ?? true)
+        && (_nodes is null || ReferenceEquals(now.Nodes, _nodes))
+        && (_routes is null || ReferenceEquals(now.Routes, _routes));
+
+    /// <summary>Loads the configuration and updates the rendered files.</summary>
+    public async Task<Configuration> RunAsync(RenderedFiles folder, CancellationToken cancel)
+    {
+        var (values, error) = await ValuesAsync(cancel);
+        var warning = "";
+        var (errorCode, warningCode) = (StatusReason.None, StatusReason.None);
+        var contents = new List<(FileSpec File, string Content)>();
+        foreach (var file in assignment.Spec.Files)
+        {
+            try
+            {
+                var content = await RenderAsync(file, cancel);
+                folder.Put(assignment, file, content);
+                contents.Add((file, content));
+            }
+            catch (Exception failure) when (failure is not OperationCanceledException)
+            {
+                var isSlow = failure is ConfigurationException { IsSlow: true };
+                _slowAt = isSlow ? Stopwatch.GetTimestamp() : _slowAt;
+                MayRetry |= isSlow || failure is not ConfigurationException;
+                var exceedsLimit = failure is ConfigurationException { ExceedsLimit: true };
+                if (folder.Read(assignment, file) is { } previous)
+                {
+                    if (warning.Length == 0)
+                    {
+                        warningCode = exceedsLimit ? StatusReason.TemplateRefused : StatusReason.FormerFile;
+                    }
+
+                    warning = warning.Length > 0 ? warning : $"file {file.Path} {StatusReasons.FormerFile}: {failure.Message}";
+                    contents.Add((file, previous));
+                }
+                else
+                {
+                    if (error.Length == 0 && exceedsLimit)
+                    {
+                        errorCode = StatusReason.TemplateRefused;
+                    }
+
+                    error = error.Length > 0 ? error
+                        : isSlow ? $"file {file.Path} is not made yet: {failure.Message}, and is tried again every {SlowRetryInterval.TotalSeconds} s"
+                        : $"file {file.Path} could not be made: {failure.Message}";
+                }
+            }
+        }
+
+        return new Configuration { Generation = assignment.Generation, SpecVersion = assignment.SpecVersion, Values = values, Secrets = Secrets.Any() ? OpenSecrets() : Configuration.None.Secrets, Error = error, ErrorCode = errorCode, Warning = warning, WarningCode = warningCode, ContentHashes = ComputeHashes(contents), Role = _role };
+    }
+
+    /// <summary>
+    /// Returns the values of the variables that the spec references, and the error for the first one that has no value.
+    /// </summary>
+    public async Task<(IReadOnlyDictionary<string, string> Values, string Problem)> ValuesAsync(CancellationToken cancel)
+    {
+        var values = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        var error = "";
+        foreach (var key in ClusterVariables.KeysOf(assignment.Spec))
+        {
+            try
+            {
+                values[ClusterVariables.Prefix + key] = await ValueAsync(key, cancel);
+            }
+            catch (ConfigurationException failure)
+            {
+                error = error.Length > 0 ? error : failure.Message;
+            }
+        }
+
+        return (values, error);
+    }
+
+    /// <exception cref="ConfigurationException">The template failed.</exception>
+    public Task<string> RenderAsync(FileSpec file, CancellationToken cancel)
+    {
+        if (file.IsText)
+        {
+            return Task.FromResult(file.Template);
+        }
+
+        List<(string, FluidValue)> names =
+        [
+            ("instance", TemplateValues.OwnInstance(assignment, data.Self, data.Group, _role)),
+            ("var", new VariableLookup("", key => FindAsync(key, cancel), Unset)),
+            ("instances", new InstancesLookup(component =>
+            {
+                var list = _instances[component] = data.Instances(component);
+                return file.OnChange == FileChange.Restart ? TemplateValues.StableFields(list) : list.Value;
+            })),
+        ];
+        if (file.Template.Contains("nodes", StringComparison.Ordinal))
+        {
+            names.Add(("nodes", (_nodes = data.Nodes).Value));
+        }
+
+        // Routes change when an instance restarts, so they are not available to a file that triggers a restart.
+        if (file.OnChange != FileChange.Restart && file.Template.Contains("routes", StringComparison.Ordinal))
+        {
+            names.Add(("routes", (_routes = data.Routes).Value));
+        }
+
+        return TemplateRenderer.RunAsync(file.Template, names, cancel);
+    }
+
+    private async Task<string> ValueAsync(string key, CancellationToken cancel)
+    {
+        var text = ExtraVar.Unquote(await FindAsync(key, cancel) ?? throw Unset(key));
+        return !text.Contains('\0') ? text : throw new ConfigurationException($"variable {key} has a NUL character, which is not allowed in arguments or environment variables");
+    }
+
+    private ConfigurationException Unset(string key) =>
+        new(ClusterVariables.UnsetMessage(key, assignment.Instance.Component, data.Self.Name)) { Name = key };
+
+    /// <summary>Returns the variable as JSON, or null if it is not set.</summary>
+    /// <exception cref="ConfigurationException">The secret cannot be decrypted at the moment.</exception>
+    private async ValueTask<string?> FindAsync(string key, CancellationToken cancel)
+    {
+        var item = _variables[key] = data.Variable(assignment.Instance.Component, key);
+        try
+        {
+            return item is { IsSecret: true } ? await secrets.OpenAsync(item, cancel) : item?.Json;
+        }
+        catch (RpcException failure)
+        {
+            MayRetry = true;
+            throw new ConfigurationException($"secret {key} cannot be decrypted now: {failure.Status.Detail}");
+        }
+    }
+
+    private ImmutableSortedDictionary<string, string> ComputeHashes(IReadOnlyList<(FileSpec File, string Content)> contents)
+    {
+        var hashes = contents.Where(item => item.File.OnChange is FileChange.Signal or FileChange.Command).ToDictionary(item => item.File.Path, item => Hash(item.Content));
+        var atStart = contents.Where(item => item.File.OnChange == FileChange.Restart).Select(item => $"{item.File.Path}\n{item.Content}").ToList();
+        var variables = ClusterVariables.KeysOf(assignment.Spec with { Files = [], Checks = [], Prepare = [], Hooks = new Dictionary<string, HookSpec>() }).Select(key => $"{key}\n{Identity(_variables.GetValueOrDefault(key))}").ToList();
+        if (atStart.Count + variables.Count > 0)
+        {
+            hashes[Configuration.StartKey] = Hash(string.Join('\0', atStart.Concat(variables)));
+        }
+
+        if (_role is not null)
+        {
+            hashes[Configuration.RoleKey] = _role.Fingerprint;
+        }
+
+        return hashes.ToImmutableSortedDictionary(StringComparer.Ordinal);
+    }
+
+    /// <summary>A secret is identified by its ciphertext, because the hash of a short secret could be brute-forced.</summary>
+    private static string Identity(ExtraVar? item) => item switch
+    {
+        null => "",
+        { IsSecret: true } => item.Sealed.ToBase64(),
+        _ => item.Json,
+    };
+
+    private static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..32];
+}

@@ -1,0 +1,112 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Threading.Channels;
+using Pryvd.Agent.Core;
+using Pryvd.Model.Components;
+using Pryvd.Store;
+
+namespace Pryvd.Agent.Files;
+
+/// <summary>
+/// Keeps the configuration of this node's instances in sync with the state, and notifies the agent core of each change. It reads
+/// the local copy of the state, so it works without a leader.
+/// </summary>
+internal sealed class ConfigurationWatcher(StateStore store, Func<AgentSelf> self, SecretCache secrets, RenderedFiles folder, Func<AgentEvent, ValueTask> notify)
+{
+    /// <summary>Changes often come in bursts, so a round waits this long for further changes.</summary>
+    private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>Retry interval after a transient failure, such as a secret that could not be decrypted.</summary>
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>After a round, the watcher waits this many times the round's duration, which limits its CPU use.</summary>
+    private const int IdleFactor = 5;
+
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(200);
+
+    private readonly ConcurrentDictionary<InstanceId, Assignment> _assignments = new();
+    private readonly Dictionary<InstanceId, ConfigurationLoader> _loaders = [];
+    private readonly Channel<bool> _assignmentSignal = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+
+    /// <summary>Starts keeping the instance configured for this assignment.</summary>
+    public void Watch(Assignment assignment)
+    {
+        if (Configuration.IsNeededBy(assignment.Spec))
+        {
+            _assignments[assignment.Instance] = assignment;
+            _assignmentSignal.Writer.TryWrite(true);
+        }
+        else
+        {
+            Unwatch(assignment.Instance);
+        }
+    }
+
+    public void Unwatch(InstanceId instance) => _assignments.TryRemove(instance, out _);
+
+    /// <summary>Deletes the files of previous versions once the instance has started with its current files.</summary>
+    public void Started(InstanceId instance)
+    {
+        if (_assignments.TryGetValue(instance, out var assignment))
+        {
+            folder.KeepOnly(assignment);
+        }
+    }
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        for (TemplateData? data = null; ;)
+        {
+            var startedAt = Stopwatch.GetTimestamp();
+            data = new TemplateData(store.Read().State, self(), data);
+            await RoundAsync(data, stop);
+            var delay = Stopwatch.GetElapsedTime(startedAt) * IdleFactor;
+            await Task.Delay(delay < MaxDelay ? delay : MaxDelay, stop);
+            await WaitForChangeAsync(data, stop);
+        }
+    }
+
+    private async Task RoundAsync(TemplateData data, CancellationToken stop)
+    {
+        foreach (var removed in _loaders.Keys.Where(instance => !_assignments.ContainsKey(instance)).ToList())
+        {
+            _loaders.Remove(removed);
+        }
+
+        foreach (var assignment in _assignments.Values)
+        {
+            if (_loaders.TryGetValue(assignment.Instance, out var last) && ReferenceEquals(last.Assignment, assignment) && last.IsUpToDate(data))
+            {
+                continue;
+            }
+
+            var loader = _loaders[assignment.Instance] = new ConfigurationLoader(assignment, data, secrets);
+            await notify(new AgentEvent.Configured(assignment.Instance, await loader.RunAsync(folder, stop)));
+        }
+
+        secrets.KeepOnly(_loaders.Values.SelectMany(loader => loader.Secrets).ToHashSet());
+    }
+
+    /// <summary>Waits until another round could produce a different result.</summary>
+    private async Task WaitForChangeAsync(TemplateData last, CancellationToken stop)
+    {
+        using var woken = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var assigned = _assignmentSignal.Reader.ReadAsync(woken.Token).AsTask();
+        var retry = _loaders.Values.Any(loader => loader.MayRetry) ? Task.Delay(RetryInterval, woken.Token) : Task.Delay(Timeout.Infinite, woken.Token);
+        var changed = _assignments.IsEmpty ? Task.Delay(Timeout.Infinite, woken.Token) : ChangedAsync(last, woken.Token);
+        var first = await Task.WhenAny(assigned, retry, changed);
+        await woken.CancelAsync();
+        stop.ThrowIfCancellationRequested();
+        await first;
+    }
+
+    private async Task ChangedAsync(TemplateData last, CancellationToken cancel)
+    {
+        for (var view = store.Read(); last.IsCurrentFor(view.State); view = store.Read())
+        {
+            await store.WaitAppliedAsync(view.Position.Index.Next(), cancel);
+        }
+
+        await Task.Delay(DebounceDelay, cancel);
+    }
+}

@@ -1,0 +1,114 @@
+using System.Text;
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Images;
+using Pryvd.Hosting;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Files;
+
+/// <summary>
+/// Manages the folders that contain the instances' rendered files. The folders belong to the daemon's user, so that an instance
+/// cannot plant a link in them. Only the files belong to the instance's user.
+/// </summary>
+internal sealed class RenderedFiles(AgentPaths paths)
+{
+    private const UnixFileMode Readable = (UnixFileMode)0b111_101_101;
+
+    /// <summary>Larger than the rendering limit, because the file's owner may have written more.</summary>
+    private const int MaxFileBytes = 4 * TemplateRenderer.MaxCharacters;
+
+    /// <summary>Writes the file atomically, unless it is already up to date.</summary>
+    /// <exception cref="IOException">The write failed, and the previous file remains.</exception>
+    public void Put(Assignment assignment, FileSpec file, string content)
+    {
+        var path = PathOf(assignment.Instance, file);
+        UserAccount? account = null;
+        if (assignment.Spec.Image is not null)
+        {
+            account = ImageInfo.Read(paths.Version(VersionKey.For(assignment)))?.Account;
+        }
+        else if ((file.Owner ?? assignment.Spec.User) is { } user)
+        {
+            account = UserAccount.Find(user);
+        }
+
+        var mode = (UnixFileMode)file.Mode;
+        var bytes = Encoding.UTF8.GetBytes(content);
+        AllowTraversal(assignment, account);
+        var stat = FileStat.FromPath(path);
+        var isOurs = stat is { IsFile: true } && stat.Owner == (account?.User ?? Libc.EffectiveUser());
+        if (isOurs && stat!.Mode == mode && RegularFile.Read(path, bytes.Length) is { } existing && existing.AsSpan().SequenceEqual(bytes))
+        {
+            return;
+        }
+
+        CreateFolders(assignment.Instance, file);
+        if (file.Mount.Length > 0 && isOurs)
+        {
+            // Written in place, because a running container has this inode mounted and would not see a replacement.
+            File.SetUnixFileMode(path, mode);
+            File.WriteAllBytes(path, bytes);
+            return;
+        }
+
+        DurableFile.Write(path, bytes, mode, temporary =>
+        {
+            File.SetUnixFileMode(temporary, mode);
+            account?.Chown(temporary, recursive: false);
+        });
+    }
+
+    /// <summary>Returns the file's current content, or null if it does not exist.</summary>
+    public string? Read(Assignment assignment, FileSpec file) => RegularFile.Read(PathOf(assignment.Instance, file), MaxFileBytes) is { } content ? Encoding.UTF8.GetString(content) : null;
+
+    /// <summary>Deletes all files that the assignment does not specify.</summary>
+    public void KeepOnly(Assignment assignment)
+    {
+        var folder = paths.FilesOf(assignment.Instance);
+        var wanted = assignment.Spec.Files.Select(file => PathOf(assignment.Instance, file)).ToHashSet(StringComparer.Ordinal);
+        if (Directory.Exists(folder))
+        {
+            Directory.GetFiles(folder, "*", SearchOption.AllDirectories).Where(path => !wanted.Contains(path)).ToList().ForEach(File.Delete);
+        }
+    }
+
+    public void Delete(InstanceId instance)
+    {
+        if (Directory.Exists(paths.FilesOf(instance)))
+        {
+            DirectoryTree.Delete(paths.FilesOf(instance));
+        }
+    }
+
+    private string PathOf(InstanceId instance, FileSpec file) => $"{paths.FilesOf(instance)}/{file.Path}";
+
+    /// <summary>Ensures that the instance's user can reach its files, even if the component did not name a user before.</summary>
+    private void AllowTraversal(Assignment assignment, UserAccount? account)
+    {
+        var parent = Path.GetDirectoryName(paths.FilesOf(assignment.Instance))!;
+        if (!Directory.Exists(parent))
+        {
+            DurableFile.CreateFolder(parent);
+        }
+
+        if (account is not null || assignment.Spec.User is not null)
+        {
+            HomeFolders.AllowTraversal(paths.Data, parent);
+        }
+    }
+
+    private void CreateFolders(InstanceId instance, FileSpec file)
+    {
+        for (var (at, segments) = (paths.FilesOf(instance), new Queue<string>(file.Path.Split('/'))); segments.Count > 0; at = $"{at}/{segments.Dequeue()}")
+        {
+            if (new DirectoryInfo(at).LinkTarget is { } target)
+            {
+                throw new IOException($"{at} is a link to {target}, but files are only written inside the instance's own folder; delete the link");
+            }
+
+            Directory.CreateDirectory(at);
+            File.SetUnixFileMode(at, Readable);
+        }
+    }
+}

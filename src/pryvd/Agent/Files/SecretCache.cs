@@ -1,0 +1,62 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Google.Protobuf;
+using Grpc.Core;
+using Pryvd.Model;
+
+namespace Pryvd.Agent.Files;
+
+/// <summary>
+/// Caches the decrypted secrets that this node's instances use, in memory only. Each version is decrypted once, so a node without
+/// a leader continues with the cached values.
+/// </summary>
+internal sealed class SecretCache(Func<IReadOnlyList<ExtraVar>, CancellationToken, Task<IReadOnlyList<string>>> open)
+{
+    /// <summary>Returns masked values, for callers who may not see secrets.</summary>
+    public static readonly SecretCache Masked = new((items, _) => Task.FromResult<IReadOnlyList<string>>([.. items.Select(_ => ExtraVar.Mask)]));
+
+    /// <summary>After a failure no request is sent for this long, because without a leader each request takes seconds.</summary>
+    private static readonly TimeSpan FailureBackoff = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<VarName, (ByteString Sealed, string Json, string? Former)> _opened = new();
+    private (RpcException Failure, long At)? _lastFailure;
+
+    /// <summary>Returns the decrypted value as JSON.</summary>
+    /// <exception cref="RpcException">The secret cannot be decrypted at the moment.</exception>
+    public async ValueTask<string> OpenAsync(ExtraVar item, CancellationToken cancel)
+    {
+        if (_opened.TryGetValue(item.Name, out var cached) && cached.Sealed.Equals(item.Sealed))
+        {
+            return cached.Json;
+        }
+
+        if (_lastFailure is var (failure, at) && Stopwatch.GetElapsedTime(at) < FailureBackoff)
+        {
+            throw failure;
+        }
+
+        try
+        {
+            var json = (await open([item], cancel))[0];
+            _opened[item.Name] = (item.Sealed, json, cached.Json);
+            return json;
+        }
+        catch (RpcException unavailable) when (unavailable.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
+        {
+            _lastFailure = (unavailable, Stopwatch.GetTimestamp());
+            throw;
+        }
+    }
+
+    /// <summary>Returns the cached value and the previous one, which a running program may still have.</summary>
+    public IEnumerable<string> CachedValues(ExtraVar item) => _opened.TryGetValue(item.Name, out var cached) ? new[] { cached.Former, cached.Json }.OfType<string>() : [];
+
+    /// <summary>Evicts secrets that are no longer used.</summary>
+    public void KeepOnly(IReadOnlySet<VarName> used)
+    {
+        foreach (var name in _opened.Keys.Where(name => !used.Contains(name)))
+        {
+            _opened.TryRemove(name, out _);
+        }
+    }
+}

@@ -1,0 +1,65 @@
+using Pryvd.Agent.Core;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Files;
+
+/// <summary>
+/// The cluster data available to the templates of this node's instances, for one state. Each list is built lazily and shared by
+/// all instances.
+/// </summary>
+/// <param name="previous">The data of the previous round, or null for the first.</param>
+internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateData? previous)
+{
+    private readonly string _group = state.Nodes.Find(self.Node)?.Group ?? "";
+    private readonly Dictionary<string, TemplateList<TemplateInstance>> _instances = new(StringComparer.Ordinal);
+    private readonly ListCache _cache = previous?._cache ?? new ListCache();
+    private TemplateList<TemplateNode>? _nodes;
+    private TemplateList<Route>? _routes;
+
+    public AgentSelf Self => self;
+
+    public string Group => _group;
+
+    /// <summary>Resolves a variable for a component on this node. Returns null if it is not set.</summary>
+    public ExtraVar? Variable(string component, string key) => VarResolution.Find(state.Vars, self.Name, _group, component, key);
+
+    /// <summary>Returns the role of a replica, or null if the instance is not replicated.</summary>
+    public RoleInfo? RoleOf(Assignment assignment) => RoleInfo.From(state, assignment);
+
+    /// <summary>Returns the wanted instances of a component in order. Empty if the component does not exist.</summary>
+    public TemplateList<TemplateInstance> Instances(string component)
+    {
+        if (!_instances.TryGetValue(component, out var list))
+        {
+            var items = state.Running.Assignments.ForComponent(component).Where(assignment => assignment.Wanted).Select(ToTemplateInstance).OfType<TemplateInstance>().ToList();
+            _instances[component] = _cache.Instances[component] = list = TemplateList<TemplateInstance>.CreateOrReuse(items, _cache.Instances.GetValueOrDefault(component), TemplateValues.From);
+        }
+
+        return list;
+    }
+
+    public TemplateList<TemplateNode> Nodes => _nodes ??= _cache.Nodes = TemplateList<TemplateNode>.CreateOrReuse(
+        [.. state.Nodes.Active.Select(node => new TemplateNode(node.Name, node.Host, node.Datacenter, node.Group, node.State.Word(), node.EffectiveTags))], _cache.Nodes, TemplateValues.From);
+
+    /// <summary>Host names with the healthy instances behind them.</summary>
+    public TemplateList<Route> Routes => _routes ??= _cache.Routes = TemplateList<Route>.CreateOrReuse([.. RouteTable.Build(state)], _cache.Routes, TemplateValues.From);
+
+    /// <summary>Whether this data is certainly still valid for the other state.</summary>
+    public bool IsCurrentFor(ClusterState other) =>
+        ReferenceEquals(state.Vars, other.Vars) && ReferenceEquals(state.Nodes, other.Nodes) && ReferenceEquals(state.Running, other.Running);
+
+    private TemplateInstance? ToTemplateInstance(Assignment assignment) => state.Nodes.Find(assignment.Node) is not { } node ? null : new TemplateInstance(
+        assignment.Instance.ToString(), assignment.Instance.Component, assignment.Instance.Ordinal, node.Name, node.Datacenter, node.Host,
+        (state.Running.StatusOf(assignment)?.State ?? InstanceState.Pending).Word(), RouteTable.IsServing(state, assignment, node), assignment.Ports, assignment.Role);
+
+    /// <summary>Caches the latest lists across rounds, so that an unchanged list keeps its object identity.</summary>
+    private sealed class ListCache
+    {
+        public Dictionary<string, TemplateList<TemplateInstance>> Instances { get; } = new(StringComparer.Ordinal);
+
+        public TemplateList<TemplateNode>? Nodes { get; set; }
+
+        public TemplateList<Route>? Routes { get; set; }
+    }
+}

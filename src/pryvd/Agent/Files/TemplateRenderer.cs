@@ -1,0 +1,110 @@
+using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
+using Fluid;
+using Fluid.Values;
+using Pryvd.Model.Components;
+using Pryvd.Specs;
+
+namespace Pryvd.Agent.Files;
+
+/// <summary>
+/// Renders a template with limits on time, steps and size, so that a faulty template fails instead of running away.
+/// </summary>
+internal static partial class TemplateRenderer
+{
+    public const int MaxCharacters = 1 << 20;
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// Applies until a template has been rendered once. The library must be JIT-compiled first, which is slow on a small machine
+    /// that starts everything at once.
+    /// </summary>
+    private static readonly TimeSpan FirstRenderTimeout = TimeSpan.FromSeconds(20);
+
+    private const int MaxSteps = 1_000_000;
+    private const int MaxItems = 100_000;
+    private const int MaxRecursion = 20;
+
+    /// <summary>The start of the library's error message when a limit is exceeded.</summary>
+    private const string LimitErrorPrefix = "The maximum ";
+
+    private static readonly Lazy<TemplateOptions> Options = new(() => new TemplateOptionsBuilder()
+        .WithStrictVariables().WithStrictFilters().WithMaxSteps(MaxSteps).WithMaxOutputSize(MaxCharacters).WithMaxCollectionSize(MaxItems).WithMaxRecursion(MaxRecursion).Build());
+
+    private static volatile bool _hasRendered;
+
+    /// <summary>Caches each parsed template for the lifetime of its spec.</summary>
+    private static readonly ConditionalWeakTable<string, IFluidTemplate> Parsed = [];
+
+    /// <exception cref="ConfigurationException">Rendering failed. The message gives the line and the cause.</exception>
+    public static async Task<string> RunAsync(string template, IReadOnlyList<(string Name, FluidValue Value)> names, CancellationToken cancel)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var timeout = _hasRendered ? Timeout : FirstRenderTimeout;
+        limit.CancelAfter(timeout);
+        try
+        {
+            var context = new TemplateContext(Options.Value) { CancellationToken = limit.Token };
+            foreach (var (name, value) in names)
+            {
+                context.SetValue(name, value);
+            }
+
+            var text = await Parsed.GetValue(template, Template.Parse).RenderAsync(context);
+            _hasRendered = true;
+            return text;
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            throw new ConfigurationException($"it takes longer than {timeout.TotalSeconds} s") { IsSlow = true };
+        }
+        catch (Exception failure) when (failure is not OperationCanceledException)
+        {
+            // Filters throw many kinds of exceptions, and all of them are errors in the template.
+            throw new ConfigurationException(Cause(template, failure)) { ExceedsLimit = ExceedsLimit(failure) };
+        }
+    }
+
+    /// <summary>The template library has no exception type for its limits, only a common start of the message.</summary>
+    private static bool ExceedsLimit(Exception failure) => failure.Message.StartsWith(LimitErrorPrefix, StringComparison.Ordinal);
+
+    private static string Cause(string template, Exception failure) => failure switch
+    {
+        ParseException => Template.FindError(template),
+        FileNotFoundException => "templates cannot include other files; put the text into the template",
+        FluidException when UndefinedName().Match(failure.Message) is { Success: true } name => AppearsIn(template, name.Groups[2].Value)
+            ? WithLineNumber(template, name.Groups[2].Value, $"there is no {name.Groups[1].Value} '{name.Groups[2].Value}'")
+            : DescribeComputedName(template),
+        _ when ExceedsLimit(failure) => StatusReasons.TemplateRefused + failure.Message,
+        ConfigurationException { Name: { } name } => AppearsIn(template, name) ? WithLineNumber(template, name, failure.Message) : DescribeComputedName(template),
+        // The library may quote a value, which may be a secret. Only text that appears in the template is safe to show.
+        _ => Quote().Replace(failure.Message, quote => template.Contains(quote.Groups[1].Value, StringComparison.Ordinal) ? quote.Value : "'...'"),
+    };
+
+    /// <summary>A name that is not in the template may be the value of a variable, which must not appear in messages.</summary>
+    private static bool AppearsIn(string template, string name) => Regex.IsMatch(template, $@"(?<![\w-]){Regex.Escape(name)}(?![\w-])", RegexOptions.CultureInvariant);
+
+    /// <summary>Describes an undefined computed name by listing the expressions that could have produced it.</summary>
+    private static string DescribeComputedName(string template)
+    {
+        var expressions = Indexed().Matches(template).Select(found => found.Value).Distinct(StringComparer.Ordinal).ToList();
+        return expressions.Count == 0 ? "a name that the template computes from values does not exist" : WithLineNumber(template, expressions[0], $"the name computed by {string.Join(" or ", expressions)} does not exist; 'pryvd var list' shows what is set");
+    }
+
+    /// <summary>The library reports no line number, so the line is found by searching the template for the name.</summary>
+    private static string WithLineNumber(string template, string name, string cause)
+    {
+        var position = template.IndexOf(name, StringComparison.Ordinal);
+        return position < 0 ? cause : $"line {template.AsSpan(0, position).Count('\n') + 1}: {cause}";
+    }
+
+    [GeneratedRegex("^Undefined (variable|filter) '(.+)'")]
+    private static partial Regex UndefinedName();
+
+    /// <summary>Matches an index expression such as <c>var[instance.node]</c>.</summary>
+    [GeneratedRegex(@"\w[\w.-]*\[[^\]]*\]+")]
+    private static partial Regex Indexed();
+
+    [GeneratedRegex("'(.*)'", RegexOptions.Singleline)]
+    private static partial Regex Quote();
+}

@@ -1,0 +1,39 @@
+using System.Security.Cryptography;
+
+namespace Pryvd.Agent.Images;
+
+/// <summary>
+/// A single file that a container may modify. It starts with the component's content. New content from the component replaces it
+/// only if the container has not changed it, as package managers treat configuration files.
+/// </summary>
+/// <param name="file">Path of the file in the home.</param>
+/// <param name="hashFile">File that stores the hash of the content that pryvd last wrote.</param>
+internal sealed class WritableFile(string file, string hashFile)
+{
+    /// <summary>Creates the file, or updates it if it is unmodified.</summary>
+    /// <param name="source">Path of the component's current content.</param>
+    /// <param name="chown">Makes the container's user the owner of a file.</param>
+    /// <exception cref="IOException">The write failed.</exception>
+    public void Update(string source, Action<string> chown)
+    {
+        var next = HashOf(source);
+        if (!File.Exists(file))
+        {
+            File.Copy(source, file);
+            chown(file);
+        }
+        else if (File.Exists(hashFile) && File.ReadAllText(hashFile) is var previous && previous != next && previous == HashOf(file))
+        {
+            File.WriteAllBytes(file, File.ReadAllBytes(source));
+        }
+        else
+        {
+            return;
+        }
+
+        Directory.CreateDirectory(Path.GetDirectoryName(hashFile)!);
+        File.WriteAllText(hashFile, next);
+    }
+
+    private static string HashOf(string path) => Convert.ToHexStringLower(SHA256.HashData(File.ReadAllBytes(path)));
+}

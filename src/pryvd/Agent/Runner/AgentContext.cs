@@ -1,0 +1,127 @@
+using Grpc.Core;
+using Pryv.Internal.V1;
+using Pryvd.Agent.Artifacts;
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Facts;
+using Pryvd.Agent.Files;
+using Pryvd.Agent.Images;
+using Pryvd.Agent.Programs;
+using Pryvd.Agent.Traffic;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Sessions;
+using Actor = Pryvd.Model.Actor;
+
+namespace Pryvd.Agent.Runner;
+
+/// <summary>The dependencies that the agent needs to carry out the effects of its core.</summary>
+internal sealed record AgentContext
+{
+    /// <summary>Returns the node's current description, because its address may change.</summary>
+    public required Func<AgentSelf> GetSelf { get; init; }
+
+    public AgentSelf Self => GetSelf();
+
+    public required ClusterSession Session { get; init; }
+
+    public required IDriver Driver { get; init; }
+
+    /// <summary>Programs that operators run in instances on this node.</summary>
+    public required ExecSessions ExecSessions { get; init; }
+
+    public required MemoryFile Memory { get; init; }
+
+    public required VersionInstaller Versions { get; init; }
+
+    public required NodeImages Images { get; init; }
+
+    public required HomeFolders Folders { get; init; }
+
+    public required LeaderCalls Leader { get; init; }
+
+    public required SecretCache Secrets { get; init; }
+
+    public required RenderedFiles Files { get; init; }
+
+    public required InstanceCounts Counts { get; init; }
+
+    /// <summary>Serializes the hooks that run for each user.</summary>
+    public UserLocks UserLocks { get; } = new();
+
+    public required HookRunner Hooks { get; init; }
+
+    /// <summary>The results of work done for jobs.</summary>
+    public required WorkJournal Work { get; init; }
+
+    /// <summary>Whether the daemon runs under systemd and is therefore started again after a reboot.</summary>
+    public required bool IsService { get; init; }
+
+    public required RestartHistory Restarts { get; init; }
+
+    /// <summary>Receives the compose projects that are running on this node again although pryvd took them over.</summary>
+    public required Action<IReadOnlyList<ReturnedProject>> ReportReturnedProjects { get; init; }
+
+    /// <summary>Data of instances that went on elsewhere without it, as <see cref="NodeWarningKind.DataLeftBehind"/> names it.</summary>
+    public OrphanedDataList OrphanedData { get; } = new();
+
+    public RecentCrashes Crashes { get; } = new();
+
+    public ServedCertificates Certificates { get; } = new();
+
+    /// <summary>The standbys that this node keeps.</summary>
+    public StandbyRegistry Standbys { get; } = new();
+
+    /// <summary>Takes a running instance out of service until the data of removed users is deleted from it.</summary>
+    public Action<InstanceId> SuspendForRemovedUsers { get; set; } = _ => { };
+
+    /// <summary>Mirrors artifacts to this node until cancelled.</summary>
+    public required Func<CancellationToken, Task> Mirror { get; init; }
+
+    private const string ReportMethod = "/pryv.internal.v1.Peer/ReportAgent";
+
+    /// <summary>Sends one report to the current leader.</summary>
+    /// <exception cref="RpcException">No leader accepted the report in time.</exception>
+    public async Task<AgentReportReply> ReportAsync(AgentReport report, TimeSpan timeout, CancellationToken cancel)
+    {
+        report.ClockMs = Session.Context.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+        report.Work.Add(Work.ResultsFor(Session.Store.Read().State, Self.Node).Select(result => new WorkReport { Id = result.Id, State = result.State.Word(), Detail = result.Detail }));
+        report.Restarts.Add(Restarts.Reports());
+        report.Standbys.Add(Standbys.Reports());
+        var reply = await Leader.CallAsync<AgentReportReply>(
+            ReportMethod, report, new Actor(Session.NodeName, -1, 0), DateTime.UtcNow + timeout, cancel);
+        if (reply.TimeMs > 0 && !Session.Leads)
+        {
+            Session.Time.SetFromLeader(reply.TimeMs);
+        }
+
+        return reply;
+    }
+
+    /// <summary>
+    /// Returns the nodes that may have an artifact: first those whose instances use it, then members, then all others.
+    /// </summary>
+    public static IReadOnlyList<ArtifactPeer> PeersFor(ClusterSession session, string sha256)
+    {
+        var state = session.Store.Read().State;
+        var holders = state.Running.Assignments.All.Where(a => Has(a.Spec, sha256)).Select(a => a.Node).ToHashSet();
+        var nodes = state.Nodes.Active.Where(n => n.Id.Value != session.NodeId && n.State is not (NodeState.Dead or NodeState.Unreachable)).ToArray();
+        Random.Shared.Shuffle(nodes);
+        return [.. nodes.OrderBy(n => !holders.Contains(n.Id)).ThenBy(n => n.Member.IsNone).Select(n => new ArtifactPeer(n.Name, () => session.Channels.Client(n.Id.Value, n.Address)))];
+    }
+
+    /// <summary>Whether a component or an assignment references the artifact.</summary>
+    public static bool IsNeeded(ClusterSession session, string sha256)
+    {
+        var running = session.Store.Read().State.Running;
+        return running.Components.Values.Any(c => Has(c.Spec, sha256)) || running.Assignments.All.Any(a => Has(a.Spec, sha256));
+    }
+
+    private static bool Has(ComponentSpec spec, string sha256) => spec.Artifacts.Any(artifact => artifact.Sha256 == sha256);
+
+    /// <summary>Whether a retained version references the artifact, so that a rollback would need it.</summary>
+    public static bool IsInPreviousVersion(ClusterSession session, string sha256) =>
+        session.Store.Read().State.Running.Versions.All.Any(item => Has(item.Spec, sha256));
+}

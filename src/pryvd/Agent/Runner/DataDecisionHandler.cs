@@ -1,0 +1,92 @@
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Pryv.V1;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
+using Pryvd.Membership;
+using Pryvd.Model.Components;
+using Pryvd.Rpc;
+
+namespace Pryvd.Agent.Runner;
+
+/// <summary>
+/// Applies an operator's decision about a home on this node whose data is missing. The instance must not be running.
+/// </summary>
+internal static class DataDecisionHandler
+{
+    /// <returns>The instance that has data again, and the reply.</returns>
+    /// <exception cref="RpcException">The home is not on this node, or the decision was rejected or failed.</exception>
+    public static async Task<(InstanceId Instance, DecideDataReply Reply)> RunAsync(AgentContext context, DecideDataRequest request, CancellationToken cancel)
+    {
+        var here = context.Session.Store.Read().State.Running.Assignments.On(context.Self.Node).ToDictionary(assignment => assignment.Instance);
+        if (!InstanceId.TryParse(request.Instance, out var instance) || !here.TryGetValue(instance, out var assignment))
+        {
+            throw Errors.NotFound($"The home of {request.Instance} is not on node {context.Self.Name}; try again.");
+        }
+
+        try
+        {
+            var reply = new DecideDataReply { Node = context.Self.Name, Folder = context.Self.Paths.Home(instance) };
+            if (IsUnverifiedHome(context, assignment, request.Adopt))
+            {
+                context.Session.Context.Trust.Release(instance);
+                context.Session.Context.Logger.LogWarning("{Instance} starts from an unverified disk, as requested", instance);
+                return (instance, reply);
+            }
+
+            context.Folders.RequireLost(assignment);
+            await RequireIdleAsync(context, instance, cancel);
+            if (request.DecisionCase == DecideDataRequest.DecisionOneofCase.Adopt)
+            {
+                await AdoptAsync(context, assignment, request, here.ContainsKey, cancel);
+                context.Session.Context.Logger.LogWarning("{Instance} now uses the data of {Folder}, as an operator requested", instance, request.Adopt);
+            }
+            else
+            {
+                await DataReports.RecordReplacementAsync(context.Leader, context.Session, assignment, "its data was given up", cancel);
+                reply.PutAside = context.Folders.ResetToEmpty(assignment) ?? "";
+                context.Session.Context.Logger.LogWarning("{Instance} starts with an empty home, because an operator abandoned its data", instance);
+            }
+
+            context.Session.Context.Trust.Release(instance);
+            return (instance, reply);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or DriverException)
+        {
+            throw Errors.Conflict($"On node {context.Self.Name}: {failure.Message}");
+        }
+    }
+
+    /// <summary>Whether the folder is the instance's intact home, which waits only because no leader has verified the disk.</summary>
+    private static bool IsUnverifiedHome(AgentContext context, Assignment assignment, string folder)
+    {
+        var home = context.Self.Paths.Home(assignment.Instance);
+        return context.Session.Context.Trust.Waiting(context.Session.Store.Read().State, context.Self.Node).Contains(assignment.Instance)
+            && Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Combine(context.Self.Paths.Data, folder))) == home
+            && HomeFolders.FindDataError(assignment, home) is null;
+    }
+
+    private static async Task AdoptAsync(
+        AgentContext context, Assignment assignment, DecideDataRequest request, Func<InstanceId, bool> isHome, CancellationToken cancel)
+    {
+        var (folder, removedUsers) = (Path.Combine(context.Self.Paths.Data, request.Adopt), RemovedUserCleaner.Create(context));
+        var marker = request.AsOfMs > 0 ? removedUsers.MarkerAsOf(assignment, DateTimeOffset.FromUnixTimeMilliseconds(request.AsOfMs)) : context.Folders.MarkerOf(assignment, folder);
+        if (Directory.Exists(folder) && removedUsers.Check(assignment, marker).Problem is { Length: > 0 } error)
+        {
+            throw new IOException($"{folder} was not adopted: {error}.{(marker is null ? " If you know the date of its data, pass it with --as-of." : "")}");
+        }
+
+        context.Folders.RequireAdoptable(assignment, folder, isHome);
+        await DataReports.RecordReplacementAsync(context.Leader, context.Session, assignment, "it adopted a folder", cancel);
+        context.Folders.Adopt(assignment, folder, isHome, marker);
+    }
+
+    /// <summary>A running instance would keep writing to the folder that was moved away.</summary>
+    private static async Task RequireIdleAsync(AgentContext context, InstanceId instance, CancellationToken cancel)
+    {
+        if ((await context.Driver.ListAsync(cancel)).Any(run => run.Instance.Parent == instance && run.End is null))
+        {
+            throw new IOException($"{instance} is running. Stop it first: 'pryvd component stop {instance.Component}'.");
+        }
+    }
+}

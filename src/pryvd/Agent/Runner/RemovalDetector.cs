@@ -1,0 +1,113 @@
+using System.Globalization;
+using System.Text;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Pryv.Internal.V1;
+using Pryvd.Agent.Data;
+using Pryvd.Hosting;
+using Pryvd.Sessions;
+
+namespace Pryvd.Agent.Runner;
+
+/// <summary>
+/// Detects that this node was removed from the cluster, which may then run its instances elsewhere (S7). A peer's rejection or a
+/// lack of response is not proof: a node that is cut off keeps running, and so does one that is in contact with a leader. The
+/// only proof is a peer that finds the removal in the latest state, which takes a majority to read.
+/// </summary>
+internal sealed class RemovalDetector
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PruneInterval = TimeSpan.FromHours(1);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>A follower hears from its leader more often than this.</summary>
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly TaskCompletionSource _confirmed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ClusterSession _session;
+
+    public RemovalDetector(ClusterSession session)
+    {
+        _session = session;
+        if (File.Exists(MarkerPath) && long.TryParse(File.ReadAllText(MarkerPath), CultureInfo.InvariantCulture, out var epoch) && epoch >= session.Epoch.Value)
+        {
+            _confirmed.SetResult();
+        }
+    }
+
+    /// <summary>Completes when the removal is confirmed.</summary>
+    public Task Confirmed => _confirmed.Task;
+
+    /// <summary>File that stores the epoch of the removal, so that nothing starts after a reboot either.</summary>
+    private string MarkerPath => _session.Context.Folder.RemovedPath;
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        while (!Confirmed.IsCompleted)
+        {
+            await Task.Delay(Interval, stop);
+            if (_session.Notices.Denial is { } denial && !HasLeaderContact && await FindAsync(stop) is { } epoch)
+            {
+                DurableFile.Write(MarkerPath, Encoding.UTF8.GetBytes(epoch.ToString(CultureInfo.InvariantCulture)), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+                _session.Context.Logger.LogWarning("All instances of this node stop, because the cluster may run them elsewhere: {Reason}", denial);
+                _confirmed.SetResult();
+            }
+        }
+
+        await PruneAsync(stop);
+    }
+
+    /// <summary>Checks hourly which of the local homes belong to instances that now run elsewhere.</summary>
+    private async Task PruneAsync(CancellationToken stop)
+    {
+        var homes = new RemovedNodeCleaner(CopyCatalog.Of(_session), $"{MarkerPath}-hours");
+        while (true)
+        {
+            if ((await QueryAllAsync(stop)).FirstOrDefault(IsProof)?.Elsewhere.ToHashSet(StringComparer.Ordinal) is { } elsewhere)
+            {
+                Try(() => _session.Notices.OrphanedHomes = homes.Prune(elsewhere, _session.Store.Read().State.Settings.OrphanedDataHours, message => _session.Context.Logger.LogWarning("{Message}", message)));
+            }
+
+            await Task.Delay(PruneInterval, stop);
+            Try(homes.CountHour);
+        }
+    }
+
+    private void Try(Action work)
+    {
+        try
+        {
+            work();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            _session.Context.Logger.LogWarning("The local data of instances that now run elsewhere could not be checked: {Reason}", failure.Message);
+        }
+    }
+
+    private bool HasLeaderContact => _session.Leads || _session.LeaderSilence < LeaderTimeout;
+
+    /// <returns>The epoch of the cluster that removed this node, or null if no peer confirms a removal.</returns>
+    private async Task<long?> FindAsync(CancellationToken stop) => (await QueryAllAsync(stop)).FirstOrDefault(IsProof)?.Epoch;
+
+    private bool IsProof(RemovalAnswer? answer) => answer is { Removed: true } && answer.Epoch >= _session.Epoch.Value;
+
+    private Task<RemovalAnswer?[]> QueryAllAsync(CancellationToken stop)
+    {
+        var others = _session.Configuration.All.Concat(_session.Context.Peers.Read()).Where(member => member.Node != _session.NodeId && member.Address.Length > 0).DistinctBy(member => member.Node);
+        return Task.WhenAll(others.Select(member => QueryAsync(member.Node, member.Address, stop)));
+    }
+
+    private async Task<RemovalAnswer?> QueryAsync(string node, string address, CancellationToken stop)
+    {
+        try
+        {
+            return await _session.Channels.Client(node, address).FindRemovalAsync(new RemovalQuestion(), deadline: DateTime.UtcNow + QueryTimeout, cancellationToken: stop).ResponseAsync;
+        }
+        catch (RpcException)
+        {
+            // The peer is unreachable, runs an older version, or has no majority. None of these is evidence of a removal.
+            return null;
+        }
+    }
+}

@@ -1,0 +1,72 @@
+using System.Globalization;
+using System.Text;
+using Pryvd.Agent.Data;
+using Pryvd.Hosting;
+using Pryvd.Model.Copies;
+
+namespace Pryvd.Agent.Runner;
+
+/// <summary>
+/// Data on a machine that was taken out of the cluster, of instances that live elsewhere by now. It is named in the status of the machine, and deleted when the machine has run for long enough.
+/// What lives nowhere else stays. No clock decides it: the hours are counted in a file while the daemon runs, and anew when one more instance lives elsewhere, or does so again: it may have lost its data there.
+/// </summary>
+/// <param name="catalog">The copies on this machine.</param>
+/// <param name="countFile">Has the hours, and the instances for which they count.</param>
+internal sealed class RemovedNodeCleaner(CopyCatalog catalog, string countFile)
+{
+    /// <summary>Deletes the homes whose retention has expired.</summary>
+    /// <param name="elsewhere">Instances that are healthy on other nodes.</param>
+    /// <param name="retentionHours">The retention, or 0 to keep the data forever.</param>
+    /// <param name="log">Receives a message for each deletion.</param>
+    /// <returns>A status message about the remaining data, or an empty string.</returns>
+    /// <exception cref="IOException">A disk operation failed.</exception>
+    public string Prune(IReadOnlyCollection<string> elsewhere, int retentionHours, Action<string> log)
+    {
+        var copies = catalog.Scan().Where(copy => CopyPolicy.IsSuperseded(copy, elsewhere)).ToList();
+        var here = copies.Select(copy => copy.Instance!.Value).Distinct().ToList();
+        var (hours, known) = Read();
+        var counted = known.Where(elsewhere.Contains).ToList();
+        if (counted.Count < known.Length)
+        {
+            Write(hours, counted);
+        }
+
+        if (here.Exists(home => !counted.Contains(home.ToString())))
+        {
+            // The instance may have just started elsewhere from an old backup, so the local data may still be needed.
+            hours = 0;
+            Write(hours, counted.Union(here.Select(home => home.ToString())));
+        }
+
+        if (retentionHours > 0 && hours >= retentionHours)
+        {
+            var deletions = copies.Select(copy => new RetentionDecision(copy, RetentionAction.Delete, copy));
+            foreach (var message in new CopyRetention(catalog).Apply(deletions))
+            {
+                log(message);
+            }
+
+            var remaining = catalog.Scan().Where(copy => CopyPolicy.IsSuperseded(copy, elsewhere)).Select(copy => copy.Folder).ToList();
+            return remaining.Count == 0
+                ? ""
+                : $"Cannot delete {string.Join(", ", remaining)} in {catalog.Paths.Homes}. The log of the daemon has the reason.";
+        }
+
+        return here.Count == 0 ? "" : $"This machine has data of {string.Join(", ", here)} in {catalog.Paths.Homes}, though {(here.Count == 1 ? "it lives" : "they live")} elsewhere by now. "
+            + (retentionHours > 0 ? string.Create(CultureInfo.InvariantCulture, $"It is deleted when this machine has run for {retentionHours - hours} more hours.") : "Delete it if it is not needed.");
+    }
+
+    /// <summary>Adds one hour of uptime.</summary>
+    /// <exception cref="IOException">The write failed.</exception>
+    public void CountHour()
+    {
+        var (hours, counted) = Read();
+        Write(hours + 1, counted);
+    }
+
+    private (long Hours, string[] Counted) Read() =>
+        File.Exists(countFile) && File.ReadAllText(countFile).Split(' ') is [var first, .. var counted] && long.TryParse(first, CultureInfo.InvariantCulture, out var hours) ? (hours, counted) : (0, []);
+
+    private void Write(long hours, IEnumerable<string> counted) =>
+        DurableFile.Write(countFile, Encoding.UTF8.GetBytes(string.Join(' ', counted.Prepend(hours.ToString(CultureInfo.InvariantCulture)))), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+}

@@ -1,0 +1,300 @@
+using Microsoft.Extensions.Logging;
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Rows;
+using Pryvd.Model.Users;
+using Pryvd.Store;
+
+namespace Pryvd.Agent.Runner;
+
+/// <summary>
+/// Deletes the data of users who were removed from an instance but may still be in its home, because the home was restored from
+/// an older copy or was offline at the time. The home's marker records how far the cleanup has got, and is part of every copy.
+/// </summary>
+/// <param name="userLocks">Serializes the hooks for each user.</param>
+/// <param name="logger">Receives warnings about data that users lose.</param>
+internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, UserLocks userLocks, HookRunner hooks, ILogger logger)
+{
+    /// <summary>
+    /// Nodes delete users' copies and previous homes shortly after the log says so. This is the margin for that delay.
+    /// </summary>
+    private const long SettledAfterMs = 60_000;
+
+    private const int MaxNamesShown = 5;
+
+    private ClusterState State => store.Read().State;
+
+    public static RemovedUserCleaner Create(AgentContext context) => new(context.Session.Store, context.Self.Paths, context.UserLocks, context.Hooks, context.Session.Context.Logger);
+
+    /// <summary>The log position up to which this node knows about removed users.</summary>
+    public string CurrentPosition => UserTombstoneRow.Position(State.Cluster!.Epoch, store.Applied);
+
+    /// <summary>Returns the removed users whose data may be in the home, without duplicates.</summary>
+    /// <exception cref="IOException">The marker cannot be read.</exception>
+    public IReadOnlyList<UserTombstone> FindInHome(InstanceId instance) => UsersOf(instance)?.UsersToDelete ?? [];
+
+    /// <summary>
+    /// Whether the home has data of removed users that this assignment's program can delete, and must delete before it serves.
+    /// </summary>
+    /// <exception cref="IOException">The marker cannot be read.</exception>
+    public bool MustDeleteBeforeServing(Assignment assignment) => assignment.Spec.KeepsData && assignment.Role != InstanceRole.Follower && assignment.Spec.Hooks.ContainsKey(HookNames.Delete) && !TryMarkClean(assignment.Instance.Parent);
+
+    /// <summary>
+    /// If the home has no data of removed users, records that in the marker, so that later users are not mistaken for removed
+    /// ones.
+    /// </summary>
+    /// <returns>Whether the home is clean.</returns>
+    /// <exception cref="IOException">The marker cannot be read or written.</exception>
+    public bool TryMarkClean(InstanceId instance)
+    {
+        var position = CurrentPosition;
+        if (FindInHome(instance).Count > 0)
+        {
+            return false;
+        }
+
+        MarkClean(instance, position);
+        return true;
+    }
+
+    /// <summary>Whether a removed user's name now belongs to another user of the instance, who must not see that data.</summary>
+    private bool HasReusedNames(InstanceId instance) => UsersOf(instance) is { } homeUsers && homeUsers.UsersToDelete.Any(homeUsers.IsNameReused);
+
+    /// <summary>Deletes the data of removed users with the component's delete hook. The instance must be running.</summary>
+    /// <returns>An error, or null if all of their data was deleted.</returns>
+    public async Task<string?> DeleteAsync(Assignment assignment, CancellationToken cancel)
+    {
+        try
+        {
+            var position = CurrentPosition;
+            if (UsersOf(assignment.Instance.Parent) is not { } homeUsers)
+            {
+                return null;
+            }
+
+            var reached = CleanUpTo(homeUsers, position);
+            var (toDelete, unnamed) = (homeUsers.UsersToDelete.Where(user => !user.IsUnnamed).ToList(), homeUsers.UsersToDelete.FirstOrDefault(user => user.IsUnnamed));
+            if (unnamed is not null && await ListAsync(assignment, homeUsers, unnamed, toDelete, cancel) is { } unlisted)
+            {
+                return unlisted;
+            }
+
+            foreach (var user in toDelete)
+            {
+                if (await DeleteAsync(assignment, homeUsers, user, cancel) is { } error)
+                {
+                    return error;
+                }
+            }
+
+            Write(assignment.Instance.Parent, homeUsers, homeUsers.MarkerAfterCleanup(reached, position));
+            return null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return failure.Message;
+        }
+    }
+
+    /// <summary>
+    /// The periodic check of a serving instance. A node that was offline when a user was removed may only learn of it now.
+    /// </summary>
+    /// <param name="mayHaveNewUsers">Whether users may have been added.</param>
+    /// <param name="suspend">Takes the instance out of service until the data is deleted.</param>
+    /// <returns>An error; an empty string if nothing is left to do; or null while the cleanup is pending.</returns>
+    /// <exception cref="IOException">A disk operation failed.</exception>
+    public async Task<string?> ReconcileAsync(Assignment assignment, bool mayHaveNewUsers, Action<InstanceId> suspend, CancellationToken cancel)
+    {
+        var position = CurrentPosition;
+        if (FindInHome(assignment.Instance) is not { Count: > 0 } here)
+        {
+            return AdvanceMarker(assignment.Instance, position, mayHaveNewUsers) ? "" : null;
+        }
+
+        var (canDelete, isPrimary) = (assignment.Spec.Hooks.ContainsKey(HookNames.Delete), assignment.Role != InstanceRole.Follower);
+        if (isPrimary && canDelete && HasReusedNames(assignment.Instance))
+        {
+            // The name's current owner must neither read nor write that data.
+            suspend(assignment.Instance);
+            return null;
+        }
+
+        MarkServing(assignment.Instance, position, mayHaveNewUsers);
+
+        // Only a primary can delete. A follower checks again if it is promoted.
+        if (!isPrimary)
+        {
+            return "";
+        }
+
+        return canDelete ? await DeleteAsync(assignment, cancel) : ManualDeletionMessage(assignment, here);
+    }
+
+    /// <summary>The message for the operator if the component has no delete hook.</summary>
+    public static string ManualDeletionMessage(Assignment assignment, IReadOnlyList<UserTombstone> users) =>
+        $"{assignment.Instance} has data of {FormatNames(users)}, who had left; {assignment.Instance.Component} has no delete hook, so delete that data manually";
+
+    /// <summary>Checks a copy that is about to become the home for data of removed users.</summary>
+    /// <param name="marker">Gives the age of the copy. Null if that is unknown.</param>
+    /// <returns>The reason why the copy must not be used, or else a notice about users whose names carry a previous owner's data.
+    /// Both are empty if there is nothing to report.</returns>
+    public (string Problem, string Notice) Check(Assignment assignment, HomeMarker? marker)
+    {
+        var homeUsers = UsersOf(assignment.Instance, (marker ?? HomeMarker.Create("", assignment, default)) with { IsReturned = true });
+        var (reusedNames, isForgotten) = (homeUsers.UsersToDelete.Where(homeUsers.IsNameReused).ToList(), homeUsers.UsersToDelete.Any(user => user.IsUnnamed));
+        var (canDelete, canList) = (assignment.Spec.Hooks.ContainsKey(HookNames.Delete), assignment.Spec.Hooks.ContainsKey(HookNames.Users));
+        if (!isForgotten && reusedNames.Count == 0)
+        {
+            return ("", "");
+        }
+
+        if (marker is null)
+        {
+            return ($"its age is unknown, and {(reusedNames.Count > 0 ? $"its data of {FormatNames(reusedNames)} may belong to a previous owner of the name" : $"the cluster does not remember all users who have left {assignment.Instance}")}", "");
+        }
+
+        if (isForgotten && (marker.Given.Length == 0 || !canDelete || !canList))
+        {
+            return ($"it is so old that the cluster does not remember who has left {assignment.Instance} since{(canDelete && canList ? "" : $", and without the hooks users and delete in the file of {assignment.Instance.Component} their data cannot be deleted before it serves")}", "");
+        }
+
+        if (reusedNames.Count == 0)
+        {
+            return ("", "");
+        }
+
+        return canDelete
+            ? ("", $"it has no data of {FormatNames(reusedNames)}: the data under that name belongs to a previous owner of the name and will be deleted")
+            : ($"its data of {FormatNames(reusedNames)} belongs to a previous owner of the name, and {assignment.Instance.Component} has no delete hook to delete that data before it serves. Move these users to another instance or remove them first", "");
+    }
+
+    /// <summary>Creates the marker for a copy whose age an operator has specified.</summary>
+    /// <param name="time">The time of the copy, in cluster time.</param>
+    public HomeMarker MarkerAsOf(Assignment assignment, DateTimeOffset time) => HomeMarker.Create(State.Cluster!.Id, assignment, time) with
+    {
+        Left = store.Users.Removed(assignment.Instance.First, "").LastOrDefault(user => user.TimeMs <= time.ToUnixTimeMilliseconds())?.RemovedAt ?? "",
+    };
+
+    /// <summary>Records in the marker that the home no longer has data of removed users.</summary>
+    /// <param name="position">The value of <see cref="CurrentPosition"/> from before the component was queried.</param>
+    /// <exception cref="IOException">The write failed.</exception>
+    public void MarkClean(InstanceId instance, string position)
+    {
+        if (UsersOf(instance) is { } homeUsers)
+        {
+            Write(instance, homeUsers, homeUsers.MarkerAfterCleanup(CleanUpTo(homeUsers, position), position));
+        }
+    }
+
+    /// <summary>
+    /// Advances the marker of a serving home past the removed users whose data the component has deleted. It stops at a user of
+    /// whom a job keeps a copy there. Called when <see cref="FindInHome"/> finds no users.
+    /// </summary>
+    /// <param name="position">The value of <see cref="CurrentPosition"/> from before that call.</param>
+    /// <param name="mayHaveNewUsers">Whether users may have been added.</param>
+    /// <returns>Whether the marker now covers all removed users.</returns>
+    private bool AdvanceMarker(InstanceId instance, string position, bool mayHaveNewUsers)
+    {
+        if (UsersOf(instance) is not { } homeUsers)
+        {
+            return true;
+        }
+
+        // The data of users who leave later stays, as in any other home: a move retains it for a while, and 'user remove' leaves
+        // it in place.
+        var settledMs = State.TimeMs - SettledAfterMs;
+        var settled = homeUsers.Removed.TakeWhile(user => user.TimeMs < settledMs && !IsRetainedByJob(user)).ToList();
+        Write(instance, homeUsers, homeUsers.MarkerAfterCleanup(settled.LastOrDefault()?.RemovedAt ?? "", position), mayHaveNewUsers);
+        return settled.Count == homeUsers.Removed.Count;
+    }
+
+    /// <summary>
+    /// Records which users write to a serving home, although the data of removed users cannot all be deleted yet.
+    /// </summary>
+    /// <param name="position">The value of <see cref="CurrentPosition"/> from before the call of <see cref="HasReusedNames"/>.</param>
+    /// <param name="mayHaveNewUsers">Whether users may have been added.</param>
+    private void MarkServing(InstanceId instance, string position, bool mayHaveNewUsers)
+    {
+        if (UsersOf(instance) is { } homeUsers)
+        {
+            Write(instance, homeUsers, homeUsers.MarkerAfterServing(position), mayHaveNewUsers);
+        }
+    }
+
+    private async Task<string?> DeleteAsync(Assignment assignment, HomeUsers homeUsers, UserTombstone user, CancellationToken cancel)
+    {
+        using var userLock = await userLocks.EnterAsync(assignment.Instance.First.Parent, user.Name, cancel);
+        var variables = new Dictionary<string, string>(StringComparer.Ordinal) { [InstanceVariables.User] = user.Name, [InstanceVariables.Since] = "", [InstanceVariables.Part] = "" };
+        if (!homeUsers.ShouldDelete(user))
+        {
+            return null;
+        }
+
+        if (homeUsers.IsNameReused(user))
+        {
+            logger.LogWarning("The data that {Instance} has under the name {User} belongs to a previous owner of the name and is being deleted; anything that {User} has written there since is lost, unless a newer copy has it", assignment.Instance, user.Name, user.Name);
+        }
+
+        return (await hooks.RunAsync(assignment, HookNames.Delete, variables, readsOutput: false, cancel)).Error;
+    }
+
+    /// <summary>
+    /// If the cluster has forgotten who was removed, every listed user whom it does not know in this instance counts as removed.
+    /// </summary>
+    private async Task<string?> ListAsync(Assignment assignment, HomeUsers homeUsers, UserTombstone unnamed, List<UserTombstone> into, CancellationToken cancel)
+    {
+        if (!assignment.Spec.Hooks.ContainsKey(HookNames.Users))
+        {
+            return $"its data is so old that the cluster does not remember who has left since. Add the hook users to the file of {assignment.Instance.Component} so that they can be found, or restore a newer backup";
+        }
+
+        return await new UserLister(hooks).ReadAsync(
+            assignment,
+            names =>
+            {
+                into.AddRange(names.Select(name => homeUsers.Named(unnamed, UserName.KeyOf(name), name)).Where(homeUsers.ShouldDelete));
+                return Task.CompletedTask;
+            },
+            cancel);
+    }
+
+    private HomeUsers? UsersOf(InstanceId instance) => HomeMarker.Read(paths.Home(instance)) is { } marker ? UsersOf(instance, marker.AdjustForOldDisk(DiskOf(instance))) : null;
+
+    /// <summary>Returns the old disk with which the instance's node restarted, or null.</summary>
+    private OldDisk? DiskOf(InstanceId instance) => State.Running.Assignments.Find(instance) is { } assignment ? State.Nodes.Find(assignment.Node)?.OldDisk : null;
+
+    private HomeUsers UsersOf(InstanceId instance, HomeMarker marker)
+    {
+        var (users, first) = (store.Users, instance.First);
+        return new HomeUsers(marker, users.Removed(first, marker.Left), key => users.Get(first.Component, key), key => State.UserReplicas.Find(first.Component, key, first.Ordinal) is not null);
+    }
+
+    /// <summary>
+    /// To save writes, the marker is updated only when users are added or removed, when its restored flag changes, or when a name
+    /// was reused.
+    /// </summary>
+    private void Write(InstanceId instance, HomeUsers homeUsers, HomeMarker next, bool mayHaveNewUsers = false)
+    {
+        if (mayHaveNewUsers || next.IsReturned != homeUsers.Marker.IsReturned || next.Left != homeUsers.Marker.Left || homeUsers.Removed.Any(homeUsers.IsNameReused))
+        {
+            next.Write(paths.Home(instance));
+        }
+    }
+
+    /// <summary>
+    /// Returns the log position up to which the home is clean: the current one, or the one before the first user of whom a job
+    /// keeps a copy.
+    /// </summary>
+    private string CleanUpTo(HomeUsers homeUsers, string position) =>
+        homeUsers.Removed.FirstOrDefault(IsRetainedByJob) is { } retained ? homeUsers.Removed.TakeWhile(user => user != retained).LastOrDefault()?.RemovedAt ?? "" : position;
+
+    private bool IsRetainedByJob(UserTombstone user)
+    {
+        var (own, copy) = (UserEvent.SubjectOf(user.Instance.Component, user.Key), UserEvent.CopyOf(user.Instance, user.Key));
+        return State.Jobs.Values.Any(job => job.IsOpen && (job.Subjects.Contains(own) || job.Subjects.Contains(copy)));
+    }
+
+    private static string FormatNames(IReadOnlyList<UserTombstone> users) => $"{string.Join(", ", users.Take(MaxNamesShown).Select(user => user.Name))}{(users.Count > MaxNamesShown ? $" and {users.Count - MaxNamesShown} more" : "")}";
+}

@@ -1,0 +1,51 @@
+using System.Collections.Concurrent;
+using Pryv.Internal.V1;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Runner;
+
+/// <summary>The status of this node's standbys, for its reports to the leader.</summary>
+internal sealed class StandbyRegistry
+{
+    private readonly ConcurrentDictionary<InstanceId, StandbyCopy> _all = new();
+
+    /// <summary>Number of outstanding requested rounds per instance.</summary>
+    private readonly ConcurrentDictionary<InstanceId, int> _requestedRounds = new();
+
+    private readonly ConcurrentDictionary<InstanceId, TaskCompletionSource<string>> _lastRounds = new();
+
+    public IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> All => _all.ToArray();
+
+    public StandbyCopy? Find(InstanceId instance) => _all.GetValueOrDefault(instance);
+
+    public void Put(InstanceId instance, StandbyCopy copy) => _all[instance] = copy;
+
+    public void Remove(InstanceId instance) => _all.TryRemove(instance, out _);
+
+    /// <summary>
+    /// Requests back-to-back rounds, whether or not anything has changed. After two rounds, no data in the standby is older than
+    /// the request.
+    /// </summary>
+    public void RequestRounds(InstanceId instance, int rounds) => _requestedRounds.AddOrUpdate(instance, rounds, (_, pending) => Math.Max(pending, rounds));
+
+    public bool IsRoundRequested(InstanceId instance) => _requestedRounds.GetValueOrDefault(instance) > 0;
+
+    /// <summary>Call when a round finishes that had been requested by the time it started.</summary>
+    public void CompleteRound(InstanceId instance) => _requestedRounds.AddOrUpdate(instance, 0, (_, rounds) => Math.Max(0, rounds - 1));
+
+    /// <summary>Requests a round that starts after this call, because the machine of the instance is shutting down.</summary>
+    /// <returns>The error of that round; empty if it succeeded.</returns>
+    public Task<string> RequestLastRound(InstanceId instance) =>
+        _lastRounds.GetOrAdd(instance, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+
+    /// <summary>Removes and returns the pending request; null if there is none.</summary>
+    public TaskCompletionSource<string>? TakeLastRoundRequest(InstanceId instance) =>
+        _lastRounds.TryRemove(instance, out var request) ? request : null;
+
+    public IEnumerable<StandbyReport> Reports() => _all.Select(item => new StandbyReport
+    {
+        Component = item.Key.Component, Ordinal = item.Key.Number, MomentMs = item.Value.SnapshotTimeMs, HeldMs = item.Value.PausedMs, Problem = item.Value.Error, KeptVersion = item.Value.PreUpdate?.Version ?? 0, KeptMomentMs = item.Value.PreUpdate?.SnapshotTimeMs ?? 0,
+        Lineage = item.Value.Lineage,
+        Term = item.Value.Term,
+    });
+}

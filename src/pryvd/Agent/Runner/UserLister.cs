@@ -1,0 +1,33 @@
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Runner;
+
+/// <summary>Lists the users of an instance with its <c>users</c> hook.</summary>
+internal sealed class UserLister(HookRunner hooks)
+{
+    /// <summary>
+    /// Reads page after page, each starting after the last name of the previous one. Stops at an empty page, or when a last name
+    /// repeats, because some components return all users each time. The instance must be running.
+    /// </summary>
+    /// <param name="onPage">Receives the names of each page.</param>
+    /// <returns>An error, or null if all users were listed.</returns>
+    public async Task<string?> ReadAsync(Assignment assignment, Func<IReadOnlyList<string>, Task> onPage, CancellationToken cancel)
+    {
+        var (lastNames, last) = (new HashSet<string>(StringComparer.Ordinal), "");
+        while (true)
+        {
+            var since = new Dictionary<string, string> { [InstanceVariables.Since] = last };
+            var outcome = await hooks.RunAsync(assignment, HookNames.Users, since, readsOutput: true, cancel);
+
+            // Output that is too long is truncated within a line, so the incomplete line is dropped.
+            var names = outcome.Output[..(outcome.Output.LastIndexOf('\n') + 1)].Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+            await onPage(names);
+            if (names.Length == 0 || !lastNames.Add(names[^1]))
+            {
+                return outcome.Error;
+            }
+
+            last = names[^1];
+        }
+    }
+}

@@ -1,0 +1,59 @@
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Runner;
+
+/// <summary>
+/// Allows one hook at a time per user and instance. A cancelled hook therefore finishes before it is rolled back; a freeze that
+/// ran after its thaw would last forever.
+/// </summary>
+internal sealed class UserLocks
+{
+    private readonly Dictionary<(InstanceId Side, string User), Entry> _entries = [];
+
+    /// <returns>A handle that releases the lock when disposed.</returns>
+    public async Task<IDisposable> EnterAsync(InstanceId side, string user, CancellationToken cancel)
+    {
+        Entry entry;
+        lock (_entries)
+        {
+            entry = _entries.TryGetValue((side, user), out var existing) ? existing : _entries[(side, user)] = new Entry(this, side, user);
+            entry.RefCount++;
+        }
+
+        try
+        {
+            await entry.Semaphore.WaitAsync(cancel);
+            return entry;
+        }
+        catch (OperationCanceledException)
+        {
+            entry.Leave();
+            throw;
+        }
+    }
+
+    private sealed class Entry(UserLocks owner, InstanceId side, string user) : IDisposable
+    {
+        public SemaphoreSlim Semaphore { get; } = new(1);
+
+        /// <summary>Number of holders and waiters. The entry is removed when it reaches zero.</summary>
+        public int RefCount { get; set; }
+
+        public void Dispose()
+        {
+            Semaphore.Release();
+            Leave();
+        }
+
+        public void Leave()
+        {
+            lock (owner._entries)
+            {
+                if (--RefCount == 0)
+                {
+                    owner._entries.Remove((side, user));
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,80 @@
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Collecting;
+using Pryvd.Hosting;
+using Pryvd.Rpc;
+using Pryvd.Sessions;
+using Node = Pryvd.Model.Node;
+
+namespace Pryvd.Api;
+
+/// <summary>
+/// Searches all log collectors of a datacenter, because a node may have sent its logs to different collectors over time.
+/// </summary>
+internal sealed class DatacenterLogSearch(ClusterSession session, string datacenter)
+{
+    private const int LinesPerMessage = 100;
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(30);
+    private static readonly string[] Categories = [LogCategory.Debug, LogCategory.Operation, LogCategory.Audit, LogCategory.Security];
+
+    public async Task RunAsync(FindLogsRequest request, TimeoutStreamWriter<FoundLogs> writer, CancellationToken cancel)
+    {
+        var query = Validate(request);
+        var collectors = Collectors.WithLines(session.Store.Read().State, datacenter);
+        if (collectors.Count == 0)
+        {
+            throw new RpcException(new Status(StatusCode.FailedPrecondition, $"No node of datacenter {datacenter} collects logs, so there is nothing to search. 'pryvd node tag {session.NodeName} duty.logs=yes' makes this one collect them from now on; 'pryvd logs INSTANCE' shows what an instance wrote."));
+        }
+
+        var replies = await Task.WhenAll(collectors.Select(collector => QueryAsync(collector, query, cancel)));
+        var newest = new NewestLines(query.Most);
+        foreach (var line in replies.SelectMany(reply => reply.Lines))
+        {
+            newest.Add(line);
+        }
+
+        foreach (var lines in newest.InOrder().Chunk(LinesPerMessage))
+        {
+            await writer.WriteAsync(new FoundLogs { Lines = { lines } }, "");
+        }
+
+        await writer.WriteAsync(new FoundLogs { IsCut = newest.IsTruncated || replies.Any(reply => reply.IsCut), Notices = { replies.SelectMany(reply => reply.Notices) } }, "");
+    }
+
+    private FindLogsRequest Validate(FindLogsRequest request)
+    {
+        if (request.Category.Length > 0 && !Categories.Contains(request.Category))
+        {
+            throw Errors.Invalid($"'{request.Category}' is not a valid category; use one of {string.Join(", ", Categories)}.");
+        }
+
+        var now = session.Context.Clock.GetUtcNow().AddHours(1).ToUnixTimeMilliseconds();
+        return request.Most is < 0 or > LogSearch.MaxLines || request.SinceMs < 0 || request.UntilMs < 0
+            ? throw Errors.Invalid($"A search returns at most {LogSearch.MaxLines} lines, and its times must be after 1970.")
+            : new FindLogsRequest(request)
+            {
+                Most = request.Most == 0 ? LogSearch.MaxLines : request.Most,
+                SinceMs = Math.Min(request.SinceMs, now),
+                UntilMs = request.UntilMs == 0 ? now : Math.Min(request.UntilMs, now),
+            };
+    }
+
+    private async Task<FoundLogs> QueryAsync(Node collector, FindLogsRequest request, CancellationToken cancel)
+    {
+        var found = new FoundLogs();
+        try
+        {
+            using var call = session.Channels.Client(collector.Id.Value, collector.Address).FindLogs(request, deadline: DateTime.UtcNow + QueryTimeout, cancellationToken: cancel);
+            while (await call.ResponseStream.MoveNext(cancel))
+            {
+                found.MergeFrom(call.ResponseStream.Current);
+            }
+        }
+        catch (RpcException failure) when (!cancel.IsCancellationRequested)
+        {
+            found.Notices.Add($"Lines may be missing: {collector.Name}, which has collected some, did not answer ({ConnectionFailure.Reason(failure)}).");
+        }
+
+        return found;
+    }
+}

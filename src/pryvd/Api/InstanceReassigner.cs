@@ -1,0 +1,96 @@
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Hosting;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+using Pryvd.Rpc;
+
+namespace Pryvd.Api;
+
+/// <summary>
+/// Assigns an instance that lost its data to an active node, either the requested one or the best available, before its data is
+/// restored (S7).
+/// </summary>
+internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
+{
+    private const string MoveMethod = "/pryv.v1.Jobs/MoveInstance";
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>
+    /// Returns once the instance is assigned to an active node. Does nothing if it is already on the requested node, or if its
+    /// home exists and no node was requested.
+    /// </summary>
+    /// <param name="instance">The copy that accepts writes.</param>
+    /// <param name="to">Name of the target node, or empty for the best available.</param>
+    /// <param name="cause">The reason recorded in the history.</param>
+    /// <param name="mayLeave">Whether the target node may be outside the location to which the instance is bound.</param>
+    /// <returns>True if the instance was assigned to a different node.</returns>
+    /// <exception cref="RpcException">The node does not exist, the instance has its data on another node, or no node can take the
+    /// instance.</exception>
+    public async Task<bool> EnsureAsync(InstanceId instance, string to, string cause, bool mayLeave, ServerCallContext context)
+    {
+        if (!IsNeeded(host.RequireSession().Store.Read().State, instance, to))
+        {
+            return false;
+        }
+
+        var actor = Caller.Identify(context, host.RequireSession().NodeName);
+        var request = new MoveInstanceRequest { Instance = instance.ToString(), To = to, Cause = cause, WithoutData = true, MayLeave = mayLeave };
+        var reply = await leader.CallAsync<WriteReply>(MoveMethod, request, actor, context.Deadline, context.CancellationToken);
+        await WaitForJobAsync(reply.Versions[0], Deadline.FromCall(context.Deadline, Margin, DefaultTimeout), context.CancellationToken);
+        return true;
+    }
+
+    /// <exception cref="RpcException">The target node does not exist, or the instance still has its data on another
+    /// node.</exception>
+    internal static bool IsNeeded(ClusterState state, InstanceId instance, string to)
+    {
+        if (to.Length > 0 && state.Nodes.FindActive(to) is null)
+        {
+            throw Errors.NotFound($"There is no node '{Clip.To(to, Names.MaxName)}'; 'pryvd node list' shows those that exist.");
+        }
+
+        if (state.Running.Assignments.Find(instance) is not { } assignment || (to.Length > 0 && state.Nodes.FindActive(to)!.Id == assignment.Node))
+        {
+            return false;
+        }
+
+        if (to.Length > 0 && !LostHome.IsHomeNodeRemoved(state, assignment) && !LostHome.IsLost(state, assignment))
+        {
+            throw Errors.Conflict($"{instance} has its data on node {state.Nodes.Find(assignment.Node)?.Name}. 'pryvd component move {instance} --to {to}' moves both.");
+        }
+
+        return to.Length > 0 || LostHome.IsHomeNodeRemoved(state, assignment);
+    }
+
+    private async Task WaitForJobAsync(long job, Deadline deadline, CancellationToken cancel)
+    {
+        var store = host.RequireSession().Store;
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        timeout.CancelAfter(deadline.Remaining);
+        try
+        {
+            for (var view = store.Read(); ; view = store.Read())
+            {
+                if (view.State.Jobs.GetValueOrDefault(job) is { IsOpen: false } ended)
+                {
+                    if (ended.State != JobState.Done)
+                    {
+                        throw Errors.Conflict(Sentence.WithPeriod(ended.Message));
+                    }
+
+                    return;
+                }
+
+                await store.WaitAppliedAsync(view.Position.Index.Next(), timeout.Token);
+            }
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            throw Errors.Conflict($"Job {job} is still looking for a node: {Sentence.WithPeriod(store.Read().State.Jobs.GetValueOrDefault(job)?.Message ?? "")} Follow it with 'pryvd job watch {job}', and run the command again when it has finished.");
+        }
+    }
+}

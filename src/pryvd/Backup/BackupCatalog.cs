@@ -1,0 +1,98 @@
+using System.Runtime.Versioning;
+
+namespace Pryvd.Backup;
+
+/// <summary>
+/// Lists, restores and deletes the backups in a repository. Needs no daemon, so it also works after the cluster is lost.
+/// </summary>
+public sealed class BackupCatalog(Repository repository)
+{
+    /// <summary>Maximum number of backup ids on one command line.</summary>
+    private const int MaxIdsPerCall = 500;
+
+    /// <summary>How long the repository may take to respond.</summary>
+    public TimeSpan OpenTimeout { get; init; } = Restic.OpenTimeout;
+
+    /// <summary>Lists all backups, newest first.</summary>
+    /// <exception cref="ResticException">The repository cannot be read.</exception>
+    public async Task<IReadOnlyList<StoredBackup>> ListAsync(CancellationToken cancel)
+    {
+        // Only the connection check has a timeout, because listing many backups can take long.
+        await OpenAsync(cancel);
+        return StoredBackup.ReadAll(await new Restic(repository).QueryAsync(["snapshots", "--json", "--no-lock"], cancel));
+    }
+
+    /// <summary>Restores one backup into a new folder.</summary>
+    /// <returns>A readable summary with the size.</returns>
+    /// <exception cref="ResticException">The backup could not be restored completely; the folder has been deleted.</exception>
+    [SupportedOSPlatform("linux")]
+    public Task<string> FetchAsync(string id, string folder, Action<string> report, CancellationToken cancel) => new BackupRestorer(repository, report).RunAsync(id, folder, cancel);
+
+    /// <summary>Returns whether the repository has been initialized.</summary>
+    /// <exception cref="ResticException">The repository cannot be opened.</exception>
+    public async Task<bool> ExistsAsync(CancellationToken cancel)
+    {
+        try
+        {
+            await OpenAsync(cancel);
+            return true;
+        }
+        catch (ResticException missing) when (missing.IsMissing)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>
+    /// Initializes the repository. Only <c>backup setup</c> does this, so that an unmounted disk is never mistaken for a new
+    /// repository.
+    /// </summary>
+    /// <exception cref="ResticException">The repository cannot be created.</exception>
+    public Task InitAsync(CancellationToken cancel) => new Restic(repository) { RunTimeout = OpenTimeout }.QueryAsync(["init"], cancel);
+
+    /// <summary>Deletes backups, then prunes unreferenced chunks, including those left by an interrupted deletion.</summary>
+    /// <exception cref="ResticException">Some backups may still exist.</exception>
+    public async Task DeleteAsync(IEnumerable<StoredBackup> copies, Action<string> report, CancellationToken cancel)
+    {
+        await OpenAsync(cancel);
+        await ForgetAsync([.. copies.Select(copy => copy.Id)], report, cancel);
+
+        // By default restic leaves up to 5% of unused data, which could be the data of an erased user.
+        await new Restic(repository) { ReportWaiting = report }.QueryAsync(["prune", "--max-unused", "0"], cancel);
+    }
+
+    /// <summary>Deletes backups but not their data, and checks that they are gone: restic's exit code does not prove it.</summary>
+    /// <exception cref="ResticException">Some are still there.</exception>
+    public async Task ForgetAsync(IReadOnlyCollection<string> ids, Action<string> report, CancellationToken cancel)
+    {
+        if (ids.Count == 0)
+        {
+            return;
+        }
+
+        var restic = new Restic(repository) { ReportWaiting = report };
+        foreach (var batch in ids.Chunk(MaxIdsPerCall))
+        {
+            await restic.QueryAsync(["forget", .. batch], cancel);
+        }
+
+        // Restic 0.14 names a new backup only by the start of its id.
+        var present = await ListIdsAsync(cancel);
+        var remaining = ids.Count(id => Array.Exists(present, other => other.StartsWith(id, StringComparison.Ordinal)));
+        if (remaining > 0)
+        {
+            throw new ResticException(
+                $"{remaining} of {ids.Count} backups are still at {repository.Location} after restic deleted them. "
+                + "Check whether the server permits deletions.");
+        }
+    }
+
+    /// <summary>The ids of all backups at the place, in full.</summary>
+    internal async Task<string[]> ListIdsAsync(CancellationToken cancel)
+    {
+        var answer = await new Restic(repository).QueryAsync(["list", "snapshots", "--no-lock"], cancel);
+        return answer.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+    }
+
+    private Task OpenAsync(CancellationToken cancel) => new Restic(repository) { RunTimeout = OpenTimeout }.QueryAsync(["cat", "config", "--no-lock"], cancel);
+}

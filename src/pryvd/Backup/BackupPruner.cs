@@ -1,0 +1,27 @@
+namespace Pryvd.Backup;
+
+/// <summary>
+/// Applies the retention policy to each subject of this cluster, and prunes chunks that are no longer referenced.
+/// </summary>
+internal sealed class BackupPruner(Repository repository)
+{
+    /// <summary>The instances that the cluster has.</summary>
+    public BackupSubjects Subjects { get; init; } = BackupSubjects.Unknown;
+
+    /// <param name="cluster">Whose backups they are.</param>
+    /// <param name="keep">The policy.</param>
+    /// <param name="now">The cluster's time.</param>
+    /// <param name="cancel">Ends it.</param>
+    /// <returns>What was done, for people.</returns>
+    /// <exception cref="ResticException">They are still there.</exception>
+    public async Task<string> RunAsync(string cluster, string keep, DateTimeOffset now, CancellationToken cancel)
+    {
+        var copies = new BackupCatalog(repository);
+        var own = (await copies.ListAsync(cancel)).Where(copy => copy.Cluster == cluster).ToList();
+        var expired = Retention.Expired(keep, own, Subjects, now);
+        await copies.DeleteAsync(expired, _ => { }, cancel);
+        var remaining = own.Except(expired).Select(copy => copy.Subject);
+        var ended = expired.Select(copy => copy.Subject).Except(remaining).ToList();
+        return ended.Count == 0 ? $"kept {keep}" : $"deleted the last backups of {Model.Clip.To(string.Join(", ", ended), 200)} (no longer in the cluster)";
+    }
+}

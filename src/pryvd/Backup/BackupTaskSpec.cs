@@ -1,0 +1,78 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Pryvd.Backup;
+
+/// <summary>
+/// Describes the work of a separate backup process that runs restic. The guard runs that process, so it survives a daemon
+/// restart. The description is passed in an environment variable, because it may name a user and command lines are visible to all
+/// local users.
+/// </summary>
+public sealed partial record BackupTaskSpec
+{
+    /// <summary>The hidden CLI command that runs the backup process.</summary>
+    public const string Verb = "backup-work";
+
+    public const string Variable = "PRYVD_BACKUP_ORDER";
+
+    /// <summary>Saves <see cref="Paths"/>.</summary>
+    public const string Save = "save";
+
+    /// <summary>Restores <see cref="Copy"/> into <see cref="Target"/>, which is emptied first.</summary>
+    public const string Fetch = "fetch";
+
+    /// <summary>Deletes the backups that the retention policy <see cref="Keep"/> does not retain.</summary>
+    public const string Prune = "tidy";
+
+    /// <summary>
+    /// Deletes all backups of <see cref="Subject"/>, and reports when the backups of the instances in <see cref="Paths"/> expire.
+    /// </summary>
+    public const string Forget = "forget";
+
+    public required string Action { get; init; }
+
+    /// <summary>Additional arguments for restic.</summary>
+    public IReadOnlyList<string> Options { get; init; } = [];
+
+    /// <summary>The instance, user or cluster that is backed up.</summary>
+    public string Subject { get; init; } = "";
+
+    public IReadOnlyList<string> Tags { get; init; } = [];
+
+    /// <summary>The paths to back up, relative to the working directory of the process.</summary>
+    public IReadOnlyList<string> Paths { get; init; } = [];
+
+    /// <summary>Where a point-in-time snapshot of the folder may be created. Empty if nothing writes to the folder.</summary>
+    public string Beside { get; init; } = "";
+
+    /// <summary>Path of the file that stores <see cref="Moments.LastBackupRecord"/>.</summary>
+    public string Before { get; init; } = "";
+
+    /// <summary>Whether <see cref="Paths"/> may be modified while they are backed up in place.</summary>
+    public bool IsWritten { get; init; }
+
+    public string Copy { get; init; } = "";
+
+    /// <summary>Absolute path of the folder to restore into.</summary>
+    public string Target { get; init; } = "";
+
+    /// <summary>The retention policy, such as <c>daily=7</c>.</summary>
+    public string Keep { get; init; } = "";
+
+    /// <summary>The backup schedule, which determines when old backups are deleted.</summary>
+    public string Schedule { get; init; } = "";
+
+    /// <summary>The instances that the cluster has. Null in orders of a daemon before 0.5.</summary>
+    public BackupSubjects? Subjects { get; init; }
+
+    /// <summary>The cluster time at the start of the process, in Unix milliseconds, or 0 if unknown.</summary>
+    public long TimeMs { get; init; }
+
+    public string ToJson() => JsonSerializer.Serialize(this, SpecJsonContext.Default.BackupTaskSpec);
+
+    /// <exception cref="JsonException">The text is not a valid backup task.</exception>
+    public static BackupTaskSpec Parse(string json) => JsonSerializer.Deserialize(json, SpecJsonContext.Default.BackupTaskSpec) ?? throw new JsonException("The backup task is empty.");
+
+    [JsonSerializable(typeof(BackupTaskSpec))]
+    private sealed partial class SpecJsonContext : JsonSerializerContext;
+}

@@ -1,0 +1,110 @@
+using System.Runtime.Versioning;
+using System.Text.Json;
+using Pryvd.Hosting;
+using Pryvd.Model;
+
+namespace Pryvd.Backup;
+
+/// <summary>Creates one backup. Files that are unchanged since the previous backup are neither read nor sent again.</summary>
+[SupportedOSPlatform("linux")]
+internal sealed class BackupWriter(Repository repository, Action<string> report)
+{
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(5);
+
+    private JsonElement? _summary;
+    private long _lastReportMs = Environment.TickCount64;
+
+    /// <summary>
+    /// Supplies the cluster time for backup timestamps. Retention depends on these timestamps, and a machine's clock may be
+    /// wrong.
+    /// </summary>
+    public Func<DateTimeOffset> Now { get; init; } = () => DateTimeOffset.UtcNow;
+
+    /// <summary>Waits until the repository can accept a backup.</summary>
+    /// <exception cref="ResticException">The repository is not available.</exception>
+    public Task WaitAsync(CancellationToken cancel) => new Restic(repository) { ReportWaiting = report, RunTimeout = Restic.OpenTimeout }.WaitAsync(cancel);
+
+    /// <param name="folder">The directory to which the task's paths are relative.</param>
+    /// <param name="parentId">Id of a parent backup against which files are compared by inode, size and mtime. If null, the
+    /// folder's last backup is the parent and ctime is compared too.</param>
+    /// <exception cref="ResticException">No complete backup was stored.</exception>
+    public async Task<SavedResult> RunAsync(BackupTaskSpec task, string folder, string? parentId, CancellationToken cancel)
+    {
+        var host = StoredBackup.HostOf(task.Subject, repository.Environment[Repository.KeyVariable]);
+        var tags = string.Join(',', task.Tags.Append(StoredBackup.SizeTagOf(task.Paths.Sum(path => DirectoryTree.Size(Path.Combine(folder, path))))));
+        var (time, parentOptions) = (Restic.FormatTime(Now()), await ParentOptionsAsync(parentId, cancel));
+        if (await SaveAsync(host, parentOptions, requireComplete: true) is { Length: > 0 } readErrors)
+        {
+            // An incomplete backup must never be mistaken for a good one or displace one. It is still stored, because it may be
+            // all that a failing disk can provide.
+            var last = await ForgetAbortedAsync(task, time);
+            report("some files cannot be read; backing up all other files");
+            var all = await SaveAsync(StoredBackup.IncompletePrefix + host, parentOptions.Length == 0 && last is not null ? ["--parent", last.Id] : parentOptions, requireComplete: false);
+            throw new ResticException($"Some files could not be read. Backup {Result().Copy[..8]} has all others and is marked as incomplete: {ResticOutput.Tail(all.Length > 0 ? all : readErrors)}");
+        }
+
+        var result = Result();
+        if (!(await new BackupCatalog(repository).ListIdsAsync(cancel)).Any(id => id.StartsWith(result.Copy, StringComparison.Ordinal)))
+        {
+            throw new ResticException($"restic reported backup {result.Copy[..8]} as saved, but {repository.Location} does not have it.");
+        }
+
+        return result;
+
+        Task<string> SaveAsync(string name, string[] parent, bool requireComplete) =>
+            new Restic(repository) { ReportWaiting = report, Input = string.Concat(task.Paths.Select(path => path + '\0')), AbortsOnUnreadable = requireComplete }
+                .RunAsync(["backup", "--json", "--host", name, "--tag", tags, "--time", time, .. parent, "--files-from-raw", "-"], folder, OnOutput, cancel);
+    }
+
+    /// <summary>Removes a backup without pruning, so that the next backup can reuse its data.</summary>
+    public Task ForgetAsync(string copy, CancellationToken cancel) => new BackupCatalog(repository).ForgetAsync([copy], report, cancel);
+
+    /// <summary>
+    /// Removes the backup that restic may have stored just before it was aborted. This cleanup cannot be cancelled.
+    /// </summary>
+    /// <param name="time">The timestamp of the aborted backup.</param>
+    /// <returns>The newest complete backup of the same subject, or null.</returns>
+    private async Task<StoredBackup?> ForgetAbortedAsync(BackupTaskSpec task, string time)
+    {
+        var copies = (await new BackupCatalog(repository).ListAsync(CancellationToken.None))
+            .Where(copy => copy.Subject == task.Subject && task.Tags.Contains(StoredBackup.TagOf(copy.Cluster)) && !copy.IsIncomplete).ToLookup(copy => Restic.FormatTime(copy.Time) == time);
+        foreach (var aborted in copies[true])
+        {
+            await ForgetAsync(aborted.Id, CancellationToken.None);
+        }
+
+        return copies[false].FirstOrDefault();
+    }
+
+    private SavedResult Result()
+    {
+        var summary = _summary ?? throw new ResticException("restic exited without reporting what it saved; check the repository with 'pryvd backup list'.");
+        var copy = summary.GetProperty("snapshot_id").GetString()!;
+        return new SavedResult(copy, $"{Quantities.FormatApproximateSize((long)summary.Number("total_bytes_processed"))}, {Quantities.FormatApproximateSize((long)summary.Number("data_added"))} of it new, as backup {copy[..8]}");
+    }
+
+    /// <summary>
+    /// Returns restic's options for the parent backup. If the parent has been deleted, all files are read again.
+    /// </summary>
+    private async Task<string[]> ParentOptionsAsync(string? parentId, CancellationToken cancel) => parentId is null ? []
+        : ResticOutput.CanIgnoreChanges(await new Restic(repository).QueryAsync(["version"], cancel))
+            && (await new BackupCatalog(repository).ListAsync(cancel)).Any(copy => copy.Id.StartsWith(parentId, StringComparison.Ordinal)) ? ["--parent", parentId, "--ignore-ctime"]
+        : ["--force"];
+
+    private void OnOutput(string line)
+    {
+        _summary = ResticOutput.Message(line, "summary") ?? _summary;
+        if (Environment.TickCount64 - _lastReportMs < ProgressInterval.TotalMilliseconds || ResticOutput.Message(line, "status") is not { } status)
+        {
+            return;
+        }
+
+        _lastReportMs = Environment.TickCount64;
+        var remaining = (long)status.Number("seconds_remaining") is > 0 and var seconds ? $", {seconds} s left" : "";
+        report($"{status.Number("percent_done"):P0} of {Quantities.FormatApproximateSize((long)status.Number("total_bytes"))}{remaining}");
+    }
+}
+
+/// <param name="Copy">The full restic snapshot id.</param>
+/// <param name="Summary">A readable summary of the backup.</param>
+internal sealed record SavedResult(string Copy, string Summary);

@@ -1,0 +1,183 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Pryvd.Model;
+
+namespace Pryvd.Backup;
+
+/// <summary>Parses restic's output and turns its errors into messages for cluster operators.</summary>
+internal static partial class ResticOutput
+{
+    private const int MaxTailLength = 400;
+
+    /// <summary>
+    /// Every repository has a config file. This error means that the file is missing or the repository does not respond.
+    /// </summary>
+    private const string NoConfig = "unable to open config file: ";
+
+    private const string NoRepository = "unable to open repository at ";
+
+    private const string Locked = "already locked";
+
+    /// <summary>The errors with which folders, SFTP servers and buckets deny a write.</summary>
+    private static readonly string[] AccessErrors = ["read-only file system", "operation not permitted", "permission denied", "access denied", "accessdenied", "403 forbidden"];
+
+    /// <summary>Prefix of the line that restic prints when a signal stops it.</summary>
+    private const string SignalPrefix = "signal ";
+
+    private const string SomeUnreadable = "at least one source file could not be read";
+
+    /// <summary>ENOENT. The next constant is Go's text for the same error.</summary>
+    private const int NotFoundErrno = 2;
+
+    private const string NotFoundText = "no such file or directory";
+
+    /// <summary>Replaces the bytes of a file name that are not valid UTF-8.</summary>
+    private const char ReplacementCharacter = '\uFFFD';
+
+    private static readonly (string Said, Func<string, string> Meaning)[] KnownErrors =
+    [
+        ("wrong password", location => $"The key does not open the backups at {location}. Use the key that 'pryvd backup setup' printed."),
+        (Locked, location => $"Another process is using {location}. Try again later; 'restic unlock' removes the lock of a process that no longer runs."),
+        ("no space left on device", location => $"The disk is full. Free some space at {location}, or on this machine."),
+        ("Insufficient Storage", location => $"The server of {location} is full. Free some space there."),
+        ("StorageFull", location => $"The server of {location} is full. Free some space there."),
+    ];
+
+    /// <summary>Returns the cause of a failure and, if known, the remedy.</summary>
+    public static string Explain(string errors, string location)
+    {
+        var last = Tail(errors);
+        if (Explained(errors, location) is { } known)
+        {
+            return known;
+        }
+
+        if (IsMissing(errors))
+        {
+            return $"There are no backups at {location}. If it is a folder of another machine, check that it is mounted here; 'pryvd backup setup' creates a new repository.";
+        }
+
+        if (OpenError(errors) is { } reason)
+        {
+            return Unreachable(location, reason);
+        }
+
+        return last.Length == 0 ? $"restic was terminated before it finished with {location}." : $"restic failed at {location}: {BackupSettings.MaskPasswords(last)}";
+    }
+
+    private static string? Explained(string errors, string location) =>
+        Array.Find(KnownErrors, item => errors.Contains(item.Said, StringComparison.OrdinalIgnoreCase)).Meaning?.Invoke(location);
+
+    /// <summary>
+    /// Returns whether a line shows that the repository is read-only: even the lock file, which restic writes first, was denied.
+    /// </summary>
+    public static bool IsReadOnly(string line) => line.Contains("<lock/", StringComparison.Ordinal) && Array.Exists(AccessErrors, pattern => line.Contains(pattern, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>
+    /// Returns whether a line shows that the backup will lack a file. Errors of the scan phase do not count, because the scan
+    /// only counts files for the progress display.
+    /// </summary>
+    public static bool IsUnreadableFile(string line) => Message(line, "error") is { } message && message.TryGetProperty("during", out var during) && during.ValueEquals("archival") && !IsVanished(line);
+
+    /// <summary>Whether a line says that a file of the repository could not be deleted.</summary>
+    public static bool IsDeletionRefused(string line) => line.StartsWith("unable to remove ", StringComparison.Ordinal);
+
+    public static bool IsLocked(string errors) => errors.Contains(Locked, StringComparison.Ordinal);
+
+    /// <summary>Returns whether the location responds but contains no repository.</summary>
+    public static bool IsMissing(string errors) => After(NoConfig, errors) is { } reason && NotFoundPattern().IsMatch(reason);
+
+    /// <summary>Returns the message for an unreachable repository, whose backups may still be intact.</summary>
+    public static string Unreachable(string location, string reason) =>
+        $"{location} cannot be reached: {BackupSettings.MaskPasswords(reason)}. Its backups may be intact: check that it is running and reachable from this machine, and try again.";
+
+    /// <summary>Returns the message for a repository that timed out.</summary>
+    public static string ExplainTimeout(string errors, string location, TimeSpan timeout) =>
+        Explained(errors, location) ?? Unreachable(location, $"no answer within {timeout.TotalSeconds:0.#} s{(Tail(errors) is { Length: > 0 } last ? $" ({last})" : "")}");
+
+    private static string? OpenError(string errors) => After(NoConfig, errors) ?? (errors.Contains(NoRepository, StringComparison.Ordinal) ? Tail(errors) : null);
+
+    /// <summary>Returns the rest of the line after the given text, or null if the text does not occur.</summary>
+    private static string? After(string prefix, string errors) =>
+        errors.IndexOf(prefix, StringComparison.Ordinal) is >= 0 and var at ? errors[(at + prefix.Length)..].Split('\n')[0].Trim() : null;
+
+    /// <summary>Each storage backend reports a missing file in different words.</summary>
+    [GeneratedRegex(@"no such (file|key|bucket|container)|not exist|doesn't exist|not found|(\(|: )404\b", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex NotFoundPattern();
+
+    /// <summary>Returns the end of the error output as one line.</summary>
+    public static string Tail(string errors)
+    {
+        var line = string.Join(" | ", errors.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Distinct(StringComparer.Ordinal));
+        return line[Math.Max(0, line.Length - MaxTailLength)..];
+    }
+
+    /// <summary>Extracts the readable message from a line of error output. Returns null if the line should be ignored.</summary>
+    public static string? ErrorText(string line)
+    {
+        if (line.Contains(SomeUnreadable, StringComparison.Ordinal) || line.StartsWith(SignalPrefix, StringComparison.Ordinal) || IsVanished(line))
+        {
+            return null;
+        }
+
+        if (Message(line, "exit_error") is { } end && end.TryGetProperty("message", out var last))
+        {
+            return last.GetString();
+        }
+
+        if (Message(line, "error") is not { } message || !message.TryGetProperty("error", out var error) || error.ValueKind != JsonValueKind.Object)
+        {
+            return line;
+        }
+
+        if (error.TryGetProperty("message", out var text))
+        {
+            return text.GetString();
+        }
+
+        var code = error.Number("Err");
+        return code > 0 && message.TryGetProperty("item", out var item) ? $"{item.GetString()}: {Marshal.GetPInvokeErrorMessage((int)code)}" : line;
+    }
+
+    /// <summary>
+    /// Returns whether the error is about a file that was deleted during the backup. This is harmless, because a backup a second
+    /// later would lack the file too. Up to 0.17.0 restic prints the errno, or nothing for a folder; from 0.17.1 it prints the
+    /// error text.
+    /// </summary>
+    private static bool IsVanished(string line) =>
+        Message(line, "error") is { } message && message.TryGetProperty("error", out var error) && error.ValueKind == JsonValueKind.Object
+        && (error.Number("Err") == NotFoundErrno
+            || (error.TryGetProperty("message", out var text) && text.GetString()!.EndsWith(NotFoundText, StringComparison.Ordinal))
+            || (!error.EnumerateObject().Any() && message.TryGetProperty("item", out var item) && item.GetString() is { } path && !path.Contains(ReplacementCharacter, StringComparison.Ordinal) && !Path.Exists(path)));
+
+    /// <summary>The first restic version that can restore sparse files.</summary>
+    private static readonly Version Sparse = new(0, 15);
+
+    private static readonly Version IgnoringChanges = new(0, 12);
+
+    /// <param name="version">The output of <c>restic version</c>.</param>
+    public static bool WritesSparse(string version) => IsAtLeast(Sparse, version);
+
+    /// <summary>Returns whether this restic version can ignore a file's ctime.</summary>
+    public static bool CanIgnoreChanges(string version) => IsAtLeast(IgnoringChanges, version);
+
+    private static bool IsAtLeast(Version first, string version) => version.Split(' ') is [_, var number, ..] && Version.TryParse(number.Split('-', '+')[0], out var known) && known >= first;
+
+    /// <summary>Parses a JSON line with the given message type. Returns null for any other line.</summary>
+    public static JsonElement? Message(string line, string type)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(line);
+            return document.RootElement is { ValueKind: JsonValueKind.Object } root && root.TryGetProperty("message_type", out var found) && found.ValueEquals(type) ? root.Clone() : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Reads a numeric property. Returns 0 if it is missing, because restic omits zeros.</summary>
+    public static double Number(this JsonElement message, string name) => message.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Number ? value.GetDouble() : 0;
+}

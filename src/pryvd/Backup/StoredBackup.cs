@@ -1,0 +1,110 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Pryvd.Model.Users;
+
+namespace Pryvd.Backup;
+
+/// <summary>One backup in a repository.</summary>
+/// <param name="Id">The full restic snapshot id.</param>
+/// <param name="Subject">What was backed up: an instance such as <c>core/1</c>, a user such as <c>user/core/ana</c>, or
+/// <see cref="ClusterSubject"/>.</param>
+/// <param name="Cluster">Name and id of the cluster that created the backup.</param>
+/// <param name="Generation">The instance's generation at the time of the backup.</param>
+/// <param name="Size">Disk usage in bytes, excluding the holes of sparse files, or null if not recorded.</param>
+public sealed record StoredBackup(string Id, string Subject, string Cluster, string Node, long Generation, DateTimeOffset Time, long? Size)
+{
+    /// <summary>The subject of backups of the cluster's state and artifacts.</summary>
+    public const string ClusterSubject = "cluster";
+
+    /// <summary>The file in a cluster backup that <c>pryvd snapshot restore</c> accepts.</summary>
+    public const string StateFile = "state.snapshot";
+
+    /// <summary>
+    /// Host-name prefix of incomplete backups. It keeps restic and older versions from grouping them with complete ones.
+    /// </summary>
+    public const string IncompletePrefix = "incomplete:";
+
+    /// <summary>
+    /// Whether unreadable files are missing from the backup. Such a backup is restored only when requested by id.
+    /// </summary>
+    public bool IsIncomplete { get; private init; }
+
+    /// <summary>Tag of a backup whose files are all from the same point in time.</summary>
+    public const string PointInTimeTag = ConsistencyTag + "one";
+
+    /// <summary>Tag of a backup whose files were read one by one while they were being modified.</summary>
+    public const string TornTag = ConsistencyTag + "none";
+
+    private const string ConsistencyTag = "moment:";
+
+    /// <summary>Null for backups from releases that did not record consistency.</summary>
+    public bool? IsPointInTime { get; private init; }
+
+    /// <summary>Number of segments in user/COMPONENT/NAME.</summary>
+    private const int UserPathSegments = 3;
+
+    private const string ClusterTag = "cluster:";
+    private const string NodeTag = "node:";
+    private const string GenerationTag = "generation:";
+    private const string SizeTag = "size:";
+
+    public string ShortId => Id[..Math.Min(8, Id.Length)];
+
+    /// <summary>
+    /// Returns the value for restic's host field, which restic uses to find the parent backup. The value is visible to all local
+    /// users while restic runs, so a user's subject is replaced by an HMAC under the backup key. The subject itself is the end of
+    /// the saved path, which is encrypted.
+    /// </summary>
+    public static string HostOf(string subject, string key) => !IsUser(subject) ? subject
+        : UserEvent.Subject + Convert.ToHexStringLower(HMACSHA256.HashData(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(subject)).AsSpan(0, 16));
+
+    /// <summary>Returns the tags that restic stores with a backup.</summary>
+    public static IReadOnlyList<string> TagsOf(string cluster, string node, long generation) =>
+        [ClusterTag + cluster, NodeTag + node, string.Create(CultureInfo.InvariantCulture, $"{GenerationTag}{generation}")];
+
+    public static string SizeTagOf(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{SizeTag}{bytes}");
+
+    /// <summary>Returns the tag that selects the backups of one cluster.</summary>
+    public static string TagOf(string cluster) => ClusterTag + cluster;
+
+    /// <summary>
+    /// Parses the output of <c>restic snapshots --json</c>, newest first. Skips snapshots that other programs store in the same
+    /// repository.
+    /// </summary>
+    /// <exception cref="ResticException">The output is not a snapshot list.</exception>
+    public static IReadOnlyList<StoredBackup> ReadAll(string json)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(json);
+            return [.. document.RootElement.EnumerateArray().Select(Read).OfType<StoredBackup>().OrderByDescending(copy => copy.Time)];
+        }
+        catch (Exception failure) when (failure is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
+        {
+            throw new ResticException($"restic did not return a valid list of backups: {failure.Message}");
+        }
+    }
+
+    private static StoredBackup? Read(JsonElement item)
+    {
+        var tags = item.TryGetProperty("tags", out var found) && found.ValueKind == JsonValueKind.Array ? found.EnumerateArray().Select(tag => tag.GetString()!).ToList() : [];
+        return Tag(tags, ClusterTag) is not { } cluster ? null : new StoredBackup(
+            item.GetProperty("id").GetString()!, SubjectOf(item), cluster, Tag(tags, NodeTag) ?? "",
+            Number(tags, GenerationTag) ?? 0, item.GetProperty("time").GetDateTimeOffset(), Number(tags, SizeTag))
+        {
+            IsIncomplete = item.GetProperty("hostname").GetString()!.StartsWith(IncompletePrefix, StringComparison.Ordinal),
+            IsPointInTime = Tag(tags, ConsistencyTag) is { } consistency ? ConsistencyTag + consistency == PointInTimeTag : null,
+        };
+    }
+
+    private static string SubjectOf(JsonElement item) => item.GetProperty("hostname").GetString()!.Replace(IncompletePrefix, "", StringComparison.Ordinal) is var host && !IsUser(host) ? host
+        : string.Join('/', item.GetProperty("paths")[0].GetString()!.Split('/').TakeLast(UserPathSegments));
+
+    private static bool IsUser(string subject) => subject.StartsWith(UserEvent.Subject, StringComparison.Ordinal);
+
+    private static long? Number(IEnumerable<string> tags, string name) => long.TryParse(Tag(tags, name), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    private static string? Tag(IEnumerable<string> tags, string name) => tags.FirstOrDefault(tag => tag.StartsWith(name, StringComparison.Ordinal))?[name.Length..];
+}

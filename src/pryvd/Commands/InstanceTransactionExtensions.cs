@@ -1,0 +1,22 @@
+using Pryvd.Model.Components;
+using Pryvd.Model.Rows;
+
+namespace Pryvd.Commands;
+
+/// <summary>Changes to instances that several commands share.</summary>
+internal static class InstanceTransactionExtensions
+{
+    public static string Subject(InstanceId instance) => $"instance/{instance}";
+
+    /// <summary>Puts a changed assignment and emits its event.</summary>
+    public static Assignment Change(this StateTransaction transaction, Assignment? old, Assignment item, string kind)
+    {
+        var next = item with { Changed = transaction.Index };
+        transaction.Put(next);
+        transaction.Emit(kind, Subject(next.Instance), old is null ? "" : transaction.Show(old), transaction.Show(next));
+        return next;
+    }
+
+    public static string Show(this StateTransaction transaction, Assignment item) =>
+        AssignmentRow.Show(item, transaction.State.Nodes.Find(item.Node)?.Name ?? item.Node.Value);
+}

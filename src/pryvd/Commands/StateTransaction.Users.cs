@@ -1,0 +1,75 @@
+using Pryv.Consensus;
+using Pryvd.Model.Components;
+using Pryvd.Model.Rows;
+using Pryvd.Model.Users;
+
+namespace Pryvd.Commands;
+
+/// <summary>Changes to the user directory. Only the number of users per instance is kept in memory.</summary>
+internal sealed partial class StateTransaction
+{
+    /// <summary>
+    /// The position of this log entry, stored with a user that the entry creates. Null if the row does not need it (first epoch),
+    /// or if nodes running 0.3 would write a different row.
+    /// </summary>
+    public string? CreationPosition => State.Cluster is { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch } && epoch != Epoch.First ? UserTombstoneRow.Position(epoch, Index) : null;
+
+    public void Put(User user, bool isNew) =>
+        _changes.Put(Tables.Users, UserRow.Key(user.Component, user.Key), UserRow.Write(user, _changes.Scratch), isNew);
+
+    public void Remove(User user) => _changes.Delete(Tables.Users, UserRow.Key(user.Component, user.Key));
+
+    /// <summary>Records that the instance must no longer hold any data of the user.</summary>
+    /// <param name="user">The user's record before the change.</param>
+    /// <param name="isDataPresent">True if the data is known to exist there, so the node deletes it after this entry.</param>
+    public void AddTombstone(InstanceId instance, User user, bool isDataPresent = false)
+    {
+        if (State.Cluster is not { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch })
+        {
+            return;
+        }
+
+        var isServing = State.Running.Assignments.ServingOf(instance) is { } assignment && State.Nodes.Find(assignment.Node) is { } node && RouteTable.IsServing(State, assignment, node);
+        var tombstone = new UserTombstone(instance, user.Key, user.Name, UserTombstoneRow.Position(epoch, Index), TimeMs, IsDeletionPending: isDataPresent || !isServing);
+        _changes.Put(Tables.UserTombstones, UserTombstoneRow.Key(tombstone), UserTombstoneRow.Write(tombstone), isNew: false);
+    }
+
+    /// <summary>
+    /// Deletes old tombstones. One anonymous row per instance remains, so that a copy from before that point is still distrusted
+    /// if it is restored later.
+    /// </summary>
+    /// <param name="rows">Keys of the tombstones.</param>
+    /// <param name="beforeMs">All of these users were removed before this time.</param>
+    public void PruneTombstones(IReadOnlyCollection<string> rows, long beforeMs)
+    {
+        foreach (var row in rows)
+        {
+            _changes.Delete(Tables.UserTombstones, row);
+        }
+
+        foreach (var last in rows.Select(UserTombstoneRow.ParseKey).OfType<(InstanceId Instance, string Left)>().GroupBy(row => row.Instance, row => row.Left).OrderBy(some => some.Key))
+        {
+            var unnamed = UserTombstone.Unnamed(last.Key, last.Max(StringComparer.Ordinal)!, beforeMs);
+            _changes.Put(Tables.UserTombstones, UserTombstoneRow.Key(unnamed), UserTombstoneRow.Write(unnamed), isNew: false);
+        }
+    }
+
+    /// <summary>Must be called for every user that is added to or removed from an instance.</summary>
+    public void AdjustUserCount(InstanceId instance, long delta)
+    {
+        if (delta == 0)
+        {
+            return;
+        }
+
+        var count = KeyValuePair.Create(instance, State.UserCounts.GetValueOrDefault(instance) + delta);
+        if (count.Value == 0)
+        {
+            Remove(Tables.UserCounts, count);
+        }
+        else
+        {
+            Put(Tables.UserCounts, count);
+        }
+    }
+}

@@ -1,0 +1,100 @@
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Rows;
+
+namespace Pryvd.Commands;
+
+/// <summary>Maintains a component's history: its recent versions, who applied them, and their outcomes.</summary>
+internal static class VersionTransactionExtensions
+{
+    /// <summary>Adds the component's new version to the history and prunes old versions.</summary>
+    /// <param name="previous">The component before the change, or null if it is new.</param>
+    public static void AddVersion(this StateTransaction transaction, Component? previous, Component item)
+    {
+        if (transaction.State.Cluster is not { ClusterVersion: >= CommandVersions.Second })
+        {
+            return;
+        }
+
+        if (previous is not null)
+        {
+            RecordPreviousVersion(transaction, previous);
+        }
+
+        transaction.Put(Tables.ComponentVersions, new ComponentVersion
+        {
+            Component = item.Name,
+            Version = item.Version,
+            SpecJson = item.SpecJson,
+            TimeMs = transaction.TimeMs,
+            Actor = transaction.Actor,
+            Cause = transaction.Cause,
+        });
+        Prune(transaction, item.Name);
+    }
+
+    /// <summary>
+    /// Records that the current version has run successfully, before a restart resets the time for which it has been healthy.
+    /// </summary>
+    public static void MarkAsRun(this StateTransaction transaction, Component item)
+    {
+        if (transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth && transaction.State.Running.Versions.Find(item.Name, item.Version) is { Fate: VersionOutcome.Open }
+            && HasRun(transaction, item) && IsSettled(transaction.State.Running, item))
+        {
+            SetOutcome(transaction, item, VersionOutcome.Ran, "");
+        }
+    }
+
+    /// <summary>Records the outcome of the current version.</summary>
+    public static void SetOutcome(this StateTransaction transaction, Component item, VersionOutcome fate, string reason)
+    {
+        if (transaction.State.Running.Versions.Find(item.Name, item.Version) is { } stored)
+        {
+            transaction.Put(Tables.ComponentVersions, stored with { Fate = fate, Reason = reason });
+        }
+    }
+
+    /// <summary>Creates the history entry if it is missing, because the component may predate version histories.</summary>
+    private static void RecordPreviousVersion(StateTransaction transaction, Component previous)
+    {
+        var stored = transaction.State.Running.Versions.Find(previous.Name, previous.Version) ?? new ComponentVersion
+        {
+            Component = previous.Name,
+            Version = previous.Version,
+            SpecJson = previous.SpecJson,
+            TimeMs = 0,
+            Actor = new Actor("", -1, 0),
+            Cause = "",
+        };
+        transaction.Put(Tables.ComponentVersions, stored.Fate == VersionOutcome.Open && HasRun(transaction, previous) && (IsSettled(transaction.State.Running, previous) || transaction.State.Cluster!.ClusterVersion < CommandVersions.Third) ? stored with { Fate = VersionOutcome.Ran } : stored);
+    }
+
+    /// <summary>
+    /// Whether all instances run the version and at least one has been healthy for long enough. One is sufficient, because the
+    /// others may be failing for unrelated reasons.
+    /// </summary>
+    private static bool HasRun(StateTransaction transaction, Component item)
+    {
+        var running = transaction.State.Running;
+        var healthyForMs = transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth ? item.Spec.EffectiveUpdatePolicy.HealthyForMs : 0;
+        var wanted = running.Assignments.ForComponent(item.Name).Where(assignment => assignment.Wanted).ToList();
+        return wanted.TrueForAll(assignment => assignment.RunVersion == item.RunVersion) && wanted.Exists(assignment =>
+            running.StatusOf(assignment) is { } status && status.SpecVersion == assignment.RunVersion
+            && ((status.State == InstanceState.Healthy && transaction.TimeMs - status.SinceMs >= healthyForMs) || RunOnce.IsDone(assignment, status)));
+    }
+
+    /// <summary>Nothing of it was still being tried out: where its checks alone have changed, what runs was healthy by those before. Until 0.6: nodes of 0.2 do not ask this.</summary>
+    private static bool IsSettled(ComponentTables running, Component item) =>
+        item.Update.Stage == UpdateStage.None && running.Assignments.ForComponent(item.Name).All(assignment => !assignment.Wanted || (assignment.SpecVersion == item.Version && running.StatusOf(assignment)?.Reason != StatusReason.ChecksAwaited));
+
+    private static void Prune(StateTransaction transaction, string component)
+    {
+        var stored = transaction.State.Running.Versions.ForComponent(component);
+        var size = stored.Sum(item => (long)item.SpecJson.Length);
+        for (var i = 0; i < stored.Count - 1 && (stored.Count - i > transaction.State.Settings.ComponentVersions || size > Limits.SpecHistoryCharacters); i++)
+        {
+            size -= stored[i].SpecJson.Length;
+            transaction.Remove(Tables.ComponentVersions, stored[i]);
+        }
+    }
+}

@@ -1,0 +1,110 @@
+using System.Text.Json.Nodes;
+using Pryv.Internal.V1;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Guard.Containers;
+
+/// <summary>Builds the engine request that creates the container of an instance.</summary>
+internal static class ContainerRequests
+{
+    /// <summary>
+    /// The label on every container that belongs to a guard. Its value is the guard's marker. Containers without it are never
+    /// touched.
+    /// </summary>
+    public const string Label = "pryvd.guard";
+
+    /// <summary>The label that holds the instance id.</summary>
+    public const string Instance = "pryvd.instance";
+
+    private const long MinLogBytes = 16 << 20;
+    private const long NanosPerMilli = 1_000_000;
+
+    /// <summary>True if SELinux is enabled. Containers can then access only folders that are labelled for them.</summary>
+    private static readonly bool _hasSeLinux = File.Exists("/sys/fs/selinux/enforce");
+
+    /// <param name="guard">The guard's marker.</param>
+    /// <param name="marker">NAME=VALUE that marks all processes of the run.</param>
+    /// <param name="network">The network that the instance's containers share, or null.</param>
+    /// <param name="name">The name of that network.</param>
+    /// <param name="container">The name of the container.</param>
+    public static byte[] Json(GuardContainerOrder request, string guard, string marker, InstanceNetwork? network = null, string name = "", string container = "") => Json(request, guard, marker, _hasSeLinux, network, name, container);
+
+    /// <param name="hasSeLinux">Whether mounted folders need SELinux labels.</param>
+    internal static byte[] Json(GuardContainerOrder request, string guard, string marker, bool hasSeLinux, InstanceNetwork? network = null, string name = "", string container = "")
+    {
+        var start = request.Order;
+        var body = new JsonObject
+        {
+            ["Image"] = request.Image,
+            ["Env"] = StringArray(start.Environment.Append(marker)),
+            ["User"] = start.User,
+            ["Labels"] = new JsonObject { [Label] = guard, [Instance] = InstanceOf(request) },
+            ["HostConfig"] = Host(request, hasSeLinux),
+        };
+        if (start.Command.Count > 0)
+        {
+            body["Cmd"] = StringArray(start.Command);
+        }
+
+        NetworkSettings.Add(body, request, network, name);
+        if (request.Settings.Length > 0)
+        {
+            var settings = JsonNode.Parse(request.Settings)!.AsObject();
+            NetworkSettings.RemoveOverriddenHosts(body, settings);
+            Merge(body, settings);
+        }
+
+        if (request.Volumes.Count > 0)
+        {
+            Merge(body, new JsonObject { ["HostConfig"] = new JsonObject { ["Mounts"] = new JsonArray([.. ContainerVolumes.Mounts(container, request.Volumes)]) } });
+        }
+
+        return System.Text.Encoding.UTF8.GetBytes(body.ToJsonString());
+    }
+
+    /// <summary>Returns the value of the <see cref="Instance"/> label.</summary>
+    public static string InstanceOf(GuardContainerOrder request) => $"{InstanceId.FromNumber(request.Order.Component, request.Order.Ordinal) with { Part = request.Order.Part }}";
+
+    /// <summary>A request for a container that never runs, used to read files from an image.</summary>
+    public static byte[] Empty(string image) =>
+        System.Text.Encoding.UTF8.GetBytes(new JsonObject { ["Image"] = image, ["Cmd"] = StringArray(["-"]), ["Labels"] = new JsonObject { [Label] = "-" } }.ToJsonString());
+
+    /// <summary>
+    /// Size of each of the engine's two log files. The engine needs to keep output only until it is copied to the instance's log,
+    /// but may lose lines when it rotates. To make rotation rare, both files together are as large as the instance's log, with a
+    /// minimum so that a program cannot quickly outrun the copy.
+    /// </summary>
+    private static long LogBytes(GuardOrder request) => Math.Max(MinLogBytes, request.LogFileBytes * Math.Max(2, request.LogFiles) / 2);
+
+    private static JsonObject Host(GuardContainerOrder request, bool hasSeLinux) => new()
+    {
+        ["RestartPolicy"] = new JsonObject { ["Name"] = "no" },
+        ["LogConfig"] = new JsonObject { ["Type"] = "json-file", ["Config"] = new JsonObject { ["max-size"] = $"{LogBytes(request.Order)}", ["max-file"] = "2" } },
+        ["Mounts"] = hasSeLinux ? null : new JsonArray([.. request.Mounts.Select(mount => new JsonObject { ["Type"] = "bind", ["Source"] = mount.Source, ["Target"] = mount.Target, ["ReadOnly"] = mount.ReadOnly })]),
+
+        // Only the older Binds form supports SELinux labels. Z is private to one container; parts use z, because they may share a
+        // folder.
+        ["Binds"] = hasSeLinux ? StringArray(request.Mounts.Select(mount => $"{mount.Source}:{mount.Target}:{(mount.ReadOnly ? "ro," : "")}{(request.Order.Part.Length > 0 ? "z" : "Z")}")) : null,
+        ["Memory"] = request.MemoryBytes,
+        ["NanoCpus"] = request.CpuMillis * NanosPerMilli,
+        ["PidsLimit"] = request.Tasks,
+    };
+
+    /// <summary>Merges objects recursively and appends to arrays. Any other value replaces the existing one.</summary>
+    private static void Merge(JsonObject into, JsonObject more)
+    {
+        foreach (var (name, value) in more)
+        {
+            if (into[name] is JsonObject group && value is JsonObject entries)
+            {
+                Merge(group, entries);
+            }
+            else
+            {
+                into[name] = into[name] is JsonArray list && value is JsonArray items ? new JsonArray([.. list.Concat(items).Select(item => item?.DeepClone())]) : value?.DeepClone();
+            }
+        }
+    }
+
+    private static JsonArray StringArray(IEnumerable<string> values) => new([.. values.Select(text => (JsonNode)text)]);
+}

@@ -1,0 +1,235 @@
+using Pryv.Internal.V1;
+using Pryvd.Guard.Native;
+
+namespace Pryvd.Guard.Containers;
+
+/// <summary>
+/// Supervises the container of one run from its start to its removal. It has its own thread, because an engine may be slow or
+/// hang and must not block the guard.
+/// </summary>
+/// <param name="log">Receives the container's output.</param>
+/// <param name="runs">Notified on the guard's main thread.</param>
+/// <param name="inbox">The main thread's inbox.</param>
+internal sealed class ContainerSupervisor(Run run, Container container, ContainerLog log, Runs runs, Inbox inbox)
+{
+    private const int StackBytes = 256 << 10;
+    private const int MinBackoffMs = 10;
+    private const int MaxBackoffMs = 1_000;
+
+    private Thread? _thread;
+    private volatile bool _hasEnded;
+    private volatile bool _isResuming;
+    private string _lastError = "";
+
+    public Container Container => container;
+
+    /// <summary>Creates the container, starts it and watches it.</summary>
+    /// <param name="marker">NAME=VALUE that marks all processes of the run.</param>
+    /// <param name="previous">Earlier supervisors of the same instance, which may still be removing their containers.</param>
+    public void Start(GuardContainerOrder request, string marker, IReadOnlyList<ContainerSupervisor> previous) => StartThread(() =>
+    {
+        foreach (var supervisor in previous)
+        {
+            supervisor._thread?.Join();
+        }
+
+        if (TryStart(request, marker) is { } pid)
+        {
+            Watch(pid);
+        }
+    });
+
+    /// <summary>Watches a container that an earlier guard has started.</summary>
+    public void Adopt(int pid) => StartThread(() => Watch(pid));
+
+    /// <summary>Removes what an earlier guard, or an earlier boot of the machine, has left of the run.</summary>
+    public void Discard() => StartThread(() =>
+    {
+        RemoveWithRetries();
+        inbox.Invoke(() => runs.ContainerEnded(run, null));
+    });
+
+    /// <summary>Called when the main process has exited.</summary>
+    public void ProcessEnded()
+    {
+        _hasEnded = true;
+        log.StopFollowing();
+    }
+
+    /// <summary>
+    /// Called after a stop signal was sent. Unpauses the container, because a paused one does not receive the signal.
+    /// </summary>
+    public void Resume()
+    {
+        if (Interlocked.Exchange(ref _isResuming, true))
+        {
+            return;
+        }
+
+        new Thread(TryResume, StackBytes) { Name = container.Name, IsBackground = true }.Start();
+    }
+
+    private void TryResume()
+    {
+        try
+        {
+            container.Resume();
+        }
+        catch (GuardException)
+        {
+            // The agent repeats its stop request, which retries this.
+        }
+        finally
+        {
+            _isResuming = false;
+        }
+    }
+
+    private void StartThread(Action work)
+    {
+        _thread = new Thread(() => Do(work), StackBytes) { Name = container.Name, IsBackground = true };
+        _thread.Start();
+    }
+
+    private void Do(Action work)
+    {
+        work();
+        if (run.Key.Part.Length > 0)
+        {
+            inbox.Invoke(() => runs.ContainerRemoved(run));
+        }
+    }
+
+    private int? TryStart(GuardContainerOrder request, string marker)
+    {
+        try
+        {
+            var pid = container.Start(request, marker, () => run.IsWanted);
+            inbox.Invoke(() => runs.ContainerStarted(run, pid));
+            return pid;
+        }
+        catch (EngineUnresponsiveException silence)
+        {
+            // The start may still happen, so the run is not over before the engine has removed it.
+            ReportError(silence.Message);
+            RemoveWithRetries();
+            inbox.Invoke(() => runs.ContainerFailed(run, silence.Message));
+        }
+        catch (EngineException rejection)
+        {
+            _ = TryRemove();
+            inbox.Invoke(() => runs.ContainerFailed(run, rejection.Message));
+        }
+
+        return null;
+    }
+
+    private void Watch(int pid)
+    {
+        var backoffMs = MinBackoffMs;
+        ContainerState? state;
+        while (!TryReadEnd(pid, out state))
+        {
+            Sleep(backoffMs);
+            backoffMs = Math.Min(MaxBackoffMs, backoffMs * 2);
+        }
+
+        inbox.Invoke(() => runs.ContainerEnded(run, state));
+        _ = TryRemove();
+    }
+
+    /// <summary>Removes the network that the container shared with the other parts.</summary>
+    public void LeaveNetwork() => new Thread(container.LeaveNetwork, StackBytes) { Name = container.Name, IsBackground = true }.Start();
+
+    /// <returns>Whether the run is over. The state is null if the exit status is unknown.</returns>
+    private bool TryReadEnd(int pid, out ContainerState? state)
+    {
+        state = null;
+        try
+        {
+            if (!_hasEnded)
+            {
+                CopyLog(log.Follow);
+            }
+
+            state = container.Read();
+            if (state is { HasExited: true })
+            {
+                CopyLog(log.Finish);
+            }
+            else if (state is { IsNew: true } && _hasEnded)
+            {
+                // The engine has lost its state of the run, as podman does when its files in /run are deleted.
+                container.Remove();
+                state = null;
+            }
+            else if (state is not null && (state.Pid == pid || state.Pid == 0))
+            {
+                ReportError("");
+                return false;
+            }
+            else if (state is not null)
+            {
+                // The container was restarted manually. Remove it, so that the agent starts it again properly.
+                container.Remove();
+                state = null;
+            }
+
+            return true;
+        }
+        catch (GuardException failure)
+        {
+            ReportError(_hasEnded ? $"it has exited, but its exit code is not known yet: {failure.Message}" : "");
+            return false;
+        }
+    }
+
+    // Engine errors are ignored here, because the container's state is more informative.
+    private static void CopyLog(Action copy)
+    {
+        try
+        {
+            copy();
+        }
+        catch (EngineException)
+        {
+            // The container's state is checked next.
+        }
+    }
+
+    private void RemoveWithRetries()
+    {
+        while (TryRemove() is { } failure)
+        {
+            ReportError(failure);
+            Sleep(MaxBackoffMs);
+        }
+    }
+
+    /// <summary>
+    /// Returns null on success, otherwise the error. Anything left over is removed before the next run of the instance.
+    /// </summary>
+    private string? TryRemove()
+    {
+        try
+        {
+            container.Remove();
+            return null;
+        }
+        catch (GuardException failure)
+        {
+            return failure.Message;
+        }
+    }
+
+    private static void Sleep(int milliseconds) => _ = Sys.Poll([], 0, milliseconds);
+
+    private void ReportError(string error)
+    {
+        if (_lastError != error)
+        {
+            _lastError = error;
+            inbox.Invoke(() => runs.SetContainerError(run, error));
+        }
+    }
+}

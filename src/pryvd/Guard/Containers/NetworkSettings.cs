@@ -1,0 +1,83 @@
+using System.Globalization;
+using System.Net;
+using System.Text.Json.Nodes;
+using Pryv.Internal.V1;
+
+namespace Pryvd.Guard.Containers;
+
+/// <summary>Adds the network settings to a container's create request.</summary>
+internal static class NetworkSettings
+{
+    /// <summary>The name under which Docker Desktop containers reach the host. Programs expect it elsewhere too.</summary>
+    private const string HostAlias = "host.docker.internal";
+
+    private const string None = "none";
+
+    /// <param name="body">The create request.</param>
+    /// <param name="network">The instance's network, or null for the host network.</param>
+    /// <param name="name">The name of that network. The container of each part is named NAME-PART.</param>
+    public static void Add(JsonObject body, GuardContainerOrder request, InstanceNetwork? network, string name)
+    {
+        var host = (JsonObject)body["HostConfig"]!;
+        if (network is null || request.Network is not { } requested)
+        {
+            host["NetworkMode"] = "host";
+        }
+        else if (requested.Of.Length > 0)
+        {
+            host["NetworkMode"] = requested.Of == None ? None : $"container:{name}-{requested.Of}";
+        }
+        else
+        {
+            Join(body, host, request, network.Ensure(requested, request.Order.Component));
+        }
+    }
+
+    /// <summary>
+    /// Removes generated host entries for names that the component maps itself, as compose does, because the first entry in a
+    /// container's hosts file wins.
+    /// </summary>
+    /// <param name="body">The create request, with the host entries of the parts.</param>
+    /// <param name="settings">The component's own engine settings.</param>
+    public static void RemoveOverriddenHosts(JsonObject body, JsonObject settings)
+    {
+        if (settings["HostConfig"]?["ExtraHosts"] is JsonArray own && body["HostConfig"]!["ExtraHosts"] is JsonArray names)
+        {
+            var overridden = own.Select(NameOf).ToList();
+            body["HostConfig"]!["ExtraHosts"] = new JsonArray([.. names.Where(name => !overridden.Contains(NameOf(name))).Select(name => name!.DeepClone())]);
+        }
+
+        static string NameOf(JsonNode? host) => host!.GetValue<string>().Split(':')[0];
+    }
+
+    private static void Join(JsonObject body, JsonObject host, GuardContainerOrder request, (string Name, IReadOnlyDictionary<string, string> Parts, string Node) addresses)
+    {
+        var (part, ports) = (request.Order.Part, request.Network.Ports);
+        body["Hostname"] = part;
+        host["NetworkMode"] = addresses.Name;
+        host["ExtraHosts"] = new JsonArray([
+            .. addresses.Parts.Select(item => (JsonNode)$"{item.Key}:{item.Value}"),
+            .. request.Network.Names.Where(name => addresses.Parts.ContainsKey(name.Value)).Select(name => (JsonNode)$"{name.Key}:{addresses.Parts[name.Value]}"),
+            .. request.Network.Programs.Select(program => (JsonNode)$"{program}:{(request.Network.Node.Length > 0 ? request.Network.Node : addresses.Node)}"),
+            $"{HostAlias}:{addresses.Node}"]);
+        body["NetworkingConfig"] = new JsonObject
+        {
+            ["EndpointsConfig"] = new JsonObject
+            {
+                [addresses.Name] = new JsonObject { ["Aliases"] = new JsonArray(part), ["IPAMConfig"] = new JsonObject { ["IPv4Address"] = addresses.Parts[part] }, ["MacAddress"] = MacAddressOf(addresses.Parts[part]) },
+            },
+        };
+        body["ExposedPorts"] = new JsonObject(ports.DistinctBy(ContainerPortOf).Select(port => KeyValuePair.Create(ContainerPortOf(port), (JsonNode?)new JsonObject())));
+        host["PortBindings"] = new JsonObject(ports.GroupBy(ContainerPortOf).Select(port => KeyValuePair.Create(port.Key, (JsonNode?)new JsonArray([.. port.Select(Binding)]))));
+    }
+
+    /// <summary>
+    /// Derives a stable MAC address. Otherwise other containers would keep sending to the previous container's MAC for half a
+    /// minute. Docker handles this itself, but podman does not.
+    /// </summary>
+    private static string MacAddressOf(string address) => $"02:42:{string.Join(':', IPAddress.Parse(address).GetAddressBytes().Select(part => part.ToString("x2", CultureInfo.InvariantCulture)))}";
+
+    private static string ContainerPortOf(GuardPublished port) => string.Create(CultureInfo.InvariantCulture, $"{port.Inside}/{port.Protocol}");
+
+    private static JsonNode Binding(GuardPublished port) => new JsonObject { ["HostIp"] = port.Host, ["HostPort"] = port.Node.ToString(CultureInfo.InvariantCulture) };
+}

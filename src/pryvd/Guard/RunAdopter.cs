@@ -1,0 +1,163 @@
+using Pryv.Internal.V1;
+using Pryvd.Guard.Native;
+
+namespace Pryvd.Guard;
+
+/// <summary>
+/// Adopts the runs that a previous guard left behind. Leased runs are killed; the others continue and are monitored again. A
+/// process belongs to a run if its start time matches or, if the guard died during the start, if it has the run's marker
+/// variable.
+/// </summary>
+internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
+{
+    public void Run()
+    {
+        foreach (var path in folder.RunFiles())
+        {
+            if (RunKey.Parse(Path.GetFileName(path)) is { } key)
+            {
+                Adopt(key, path);
+            }
+        }
+
+        RemoveOrphanedPipes();
+        var needed = runs.Alive.Where(run => run.HasSettings).Select(run => folder.EnvironmentOf(run.Key)).ToHashSet();
+        foreach (var environment in folder.EnvironmentFiles().Where(path => !needed.Contains(path)))
+        {
+            File.Delete(environment);
+        }
+
+        runs.KillStrays();
+    }
+
+    private void Adopt(RunKey key, string path)
+    {
+        var (file, record) = RunFile.Open(path);
+        if (record is null || RunKey.From(record.Run) != key)
+        {
+            AdoptDamaged(key, file);
+            return;
+        }
+
+        FindProcess(key, record);
+        if (record.Run is { Pid: 0, Container: "" } && !IsStartingUnit(record))
+        {
+            log.Log($"{key} was not started: the previous guard died first");
+            file.Delete();
+            return;
+        }
+
+        if (!IsOfThisBoot(record) && record.Run.End is { } end)
+        {
+            // The timestamps come from the clock of a previous boot. Unadjusted, they would appear to be in the future.
+            record.Run.StartedBootMs -= end.EndedBootMs;
+            end.EndedBootMs = 0;
+        }
+
+        Adopt(new Run(key, record, file) { Process = record.Run.End is null ? ProcessOf(record) : null });
+    }
+
+    private void Adopt(Run run)
+    {
+        if (run.Process is { } process)
+        {
+            run.Pipes = run.IsUnit || run.IsContainer ? null : OutputPipes.Reopen(folder.PipesOf(run.Key));
+            runs.Adopt(run);
+            log.Log($"{run.Key} is adopted as process {process.Pid}");
+            if (run.IsLeased)
+            {
+                _ = Sys.Kill(-run.Group, PosixSignals.Kill);
+            }
+        }
+        else
+        {
+            runs.Adopt(run);
+            if (!run.IsUnit && !run.IsContainer)
+            {
+                EndLost(run);
+            }
+        }
+    }
+
+    private void EndLost(Run run)
+    {
+        if (!run.IsAlive)
+        {
+            return;
+        }
+
+        // The group may have outlived its leader. If the pid belongs to another process by now, the group was gone before.
+        if (IsOfThisBoot(run.Record) && ProcessTable.Find(run.Record.Run.Pid) is null)
+        {
+            if (!run.IsLeased)
+            {
+                run.Pipes = OutputPipes.Reopen(folder.PipesOf(run.Key));
+                runs.AdoptRemaining(run);
+                return;
+            }
+
+            _ = Sys.Kill(-run.Record.Run.Pid, PosixSignals.Kill);
+        }
+
+        runs.End(run, RunEnds.Lost(BootClock.NowMs()));
+    }
+
+    // It is unknown whether the run was leased, so none of its processes may keep running.
+    private void AdoptDamaged(RunKey key, RunFile file)
+    {
+        log.Log($"the record of {key} is damaged: its remaining processes are killed");
+        var record = new GuardRecord
+        {
+            BootId = ProcessTable.BootId,
+            Run = new GuardRun { Component = key.Component, Ordinal = key.Ordinal, Run = key.Run },
+        };
+        var run = new Run(key, record, file);
+        runs.Adopt(run);
+        runs.End(run, RunEnds.Lost(BootClock.NowMs()));
+    }
+
+    // Handles a guard that died after starting the process but before recording it. The session leader is found by its marker
+    // variable.
+    private void FindProcess(RunKey key, GuardRecord record)
+    {
+        if (record.StartTicks != 0 || !IsOfThisBoot(record) || record.Run.End is not null || IsStartingUnit(record))
+        {
+            return;
+        }
+
+        foreach (var (pid, _) in ProcessTable.WithVariable(Runs.MarkerVariable, new HashSet<string> { runs.MarkerOf(key) }))
+        {
+            if (ProcessTable.Find(pid) is { } process && process.Session == pid)
+            {
+                (record.Run.Pid, record.StartTicks) = (pid, process.StartTicks);
+            }
+        }
+    }
+
+    private static ProcessHandle? ProcessOf(GuardRecord record)
+    {
+        // A container that was being created has no process yet.
+        var handle = IsOfThisBoot(record) && record.Run.Pid > 0 ? ProcessHandle.Open(record.Run.Pid) : null;
+        if (handle is not null && ProcessTable.Find(record.Run.Pid)?.StartTicks != record.StartTicks)
+        {
+            handle.Dispose();
+            return null;
+        }
+
+        return handle;
+    }
+
+    /// <summary>Whether the run is a systemd unit that is still starting. Only systemd knows its progress.</summary>
+    private static bool IsStartingUnit(GuardRecord record) => record is { KillMode.Length: > 0, Run: { Pid: 0, End: null } } && IsOfThisBoot(record);
+
+    private static bool IsOfThisBoot(GuardRecord record) => record.BootId == ProcessTable.BootId;
+
+    private void RemoveOrphanedPipes()
+    {
+        var wanted = runs.Alive.Select(r => folder.PipesOf(r.Key)).ToHashSet();
+        foreach (var pipe in folder.PipeFiles().Where(p => !wanted.Contains(p[..^".out".Length])))
+        {
+            _ = Sys.Unlink(pipe);
+        }
+    }
+}

@@ -1,0 +1,225 @@
+using Pryv.Internal.V1;
+using Pryvd.Guard.Native;
+
+namespace Pryvd.Guard.Units;
+
+/// <summary>
+/// Tracks units whose main process has exited. systemd reports the exit status once no process of the unit is left. Used only by
+/// <see cref="UnitWatch"/>, although starting threads also query the in-doubt units through it.
+/// </summary>
+internal sealed class UnitExitTracker(GuardLog log)
+{
+    private const int MinBackoffMs = 10;
+    private const int MaxBackoffMs = 1_000;
+
+    /// <summary>After this time, systemd is assumed to have missed the exit of the main process.</summary>
+    private const int MissedMs = 1_000;
+
+    private readonly Dictionary<RunKey, PendingExit> _pending = [];
+    private readonly Lock _inDoubtLock = new();
+    private readonly HashSet<string> _inDoubt = [];
+    private readonly List<(Run Run, int Pid)> _moved = [];
+    private long _nextInDoubtCheckBootMs;
+
+    // 0 while systemd is responsive.
+    private long _backoffUntilBootMs;
+
+    /// <summary>Time of the next poll on CLOCK_BOOTTIME, or null if none is needed.</summary>
+    public long? NextBootMs
+    {
+        get
+        {
+            if (_inDoubt.Count > 0)
+            {
+                return Math.Max(_backoffUntilBootMs, _nextInDoubtCheckBootMs);
+            }
+
+            return _pending.Count > 0 ? Math.Max(_backoffUntilBootMs, _pending.Values.Min(l => l.AtBootMs)) : null;
+        }
+    }
+
+    /// <summary>Adds a run whose main process has exited.</summary>
+    public void Add(Run run, FenceCause killed, long endedBootMs) => _pending[run.Key] = new PendingExit(run, killed, endedBootMs);
+
+    /// <summary>Records a unit that may or may not have been started. It is terminated as soon as systemd responds.</summary>
+    public void MarkInDoubt(string unit)
+    {
+        lock (_inDoubtLock)
+        {
+            _inDoubt.Add(unit);
+        }
+    }
+
+    /// <summary>Whether a unit recorded by <see cref="MarkInDoubt"/> may still be running. Never blocks.</summary>
+    public bool IsInDoubt(string unit)
+    {
+        // The lock holder is calling systemd, so some units are still in doubt.
+        if (!_inDoubtLock.TryEnter())
+        {
+            return true;
+        }
+
+        try
+        {
+            return _inDoubt.Contains(unit);
+        }
+        finally
+        {
+            _inDoubtLock.Exit();
+        }
+    }
+
+    /// <exception cref="GuardException">It is unknown whether an earlier start of the unit happened. A new start would be
+    /// terminated together with it.</exception>
+    public void RequireNotInDoubt(string unit)
+    {
+        lock (_inDoubtLock)
+        {
+            if (_inDoubt.Contains(unit) && !Systemd.TryTerminate(unit))
+            {
+                throw new GuardException($"It is not known whether an earlier start of {unit} succeeded, so that one is being stopped. The start will be retried.");
+            }
+
+            _inDoubt.Remove(unit);
+        }
+    }
+
+    /// <summary>Returns the runs whose main process has changed since the last call.</summary>
+    public IReadOnlyList<(Run Run, int Pid)> TakeMoved()
+    {
+        var moved = _moved.ToList();
+        _moved.Clear();
+        return moved;
+    }
+
+    /// <summary>Returns the runs that have ended since the last call.</summary>
+    public IReadOnlyList<(Run Run, GuardEnd End)> PollEnded()
+    {
+        var now = BootClock.NowMs();
+        List<(Run Run, GuardEnd End)> ended = [];
+        if (now < _backoffUntilBootMs)
+        {
+            return ended;
+        }
+
+        try
+        {
+            TerminateInDoubt(now);
+            foreach (var pending in _pending.Values.Where(l => l.AtBootMs <= now).ToList())
+            {
+                Poll(pending, now, ended);
+            }
+
+            _backoffUntilBootMs = 0;
+        }
+        catch (GuardException failure)
+        {
+            // Back off, so that an unresponsive systemd costs one timeout per second, not one per unit.
+            LogUnresponsive(failure);
+            _backoffUntilBootMs = BootClock.NowMs() + MaxBackoffMs;
+        }
+
+        return ended;
+    }
+
+    private void TerminateInDoubt(long now)
+    {
+        // The lock blocks new starts, which would otherwise be terminated too.
+        lock (_inDoubtLock)
+        {
+            if (_inDoubt.Count > 0 && now >= _nextInDoubtCheckBootMs)
+            {
+                _inDoubt.RemoveWhere(Systemd.TryTerminate);
+                _nextInDoubtCheckBootMs = now + MinBackoffMs;
+            }
+        }
+    }
+
+    /// <summary>
+    /// A program may replace its main process, for example to upgrade itself. systemd tracks that, but may miss the exit of a
+    /// process that is not its child.
+    /// </summary>
+    private bool HasNewMainProcess(PendingExit pending, UnitState state, long now)
+    {
+        var run = pending.Run;
+        var main = run.Record.StopAsked ? 0 : Systemd.MainOf(run.Record.Run.Unit, state);
+        var isMoved = main > 0 && main != run.Record.Run.Pid && (state.Pid == 0 || main == state.Pid);
+        if (isMoved)
+        {
+            _pending.Remove(run.Key);
+            _moved.Add((run, main));
+        }
+        else if (now - pending.SinceBootMs > MissedMs)
+        {
+            Systemd.Stop(run.Record.Run.Unit);
+        }
+
+        return isMoved;
+    }
+
+    private void Poll(PendingExit pending, long now, List<(Run Run, GuardEnd End)> ended)
+    {
+        var unit = pending.Run.Record.Run.Unit;
+        var state = Systemd.Read(unit);
+        if (pending.Run.HasSettings && state.IsRunning && HasNewMainProcess(pending, state, now))
+        {
+            return;
+        }
+
+        if (state.HasExited)
+        {
+            // Save the exit status now: after the release, systemd stops the leftover processes and discards the status. If it
+            // has to kill them, the unit becomes failed.
+            pending.Last ??= state;
+            Systemd.Release(unit, state);
+            state = Systemd.Read(unit);
+        }
+
+        // During a shutdown, systemd stops units in its own order, and this one may have exited long before its turn.
+        if (!state.IsInactive && !(state.HasExited && (pending.Run.LeavesOthers || Systemd.ProcessesOf(unit).Count == 0)))
+        {
+            // Leftover processes are still running. systemd would give them another grace period, which neither a lease nor an
+            // expired grace period allows.
+            var leaseEnd = pending.Run.IsLeased ? pending.Run.Record.Run.LeaseEndBootMs : long.MaxValue;
+            if ((pending.Killed != FenceCause.None && !pending.Run.LeavesOthers) || leaseEnd <= now)
+            {
+                Systemd.Kill(unit);
+            }
+
+            pending.EndedBootMs = pending.Last is null ? pending.EndedBootMs : now;
+            pending.BackoffMs = Math.Min(MaxBackoffMs, pending.BackoffMs * 2);
+            pending.AtBootMs = Math.Min(now + pending.BackoffMs, leaseEnd > now ? leaseEnd : long.MaxValue);
+            return;
+        }
+
+        var last = pending.Last ?? state;
+        _pending.Remove(pending.Run.Key);
+        ended.Add((pending.Run, RunEnds.Create(pending.Run, last.Exit, pending.Killed, pending.EndedBootMs, last.IsOutOfMemory)));
+    }
+
+    private void LogUnresponsive(GuardException failure)
+    {
+        if (_backoffUntilBootMs == 0)
+        {
+            log.Log($"systemd did not report the exit status of {_pending.Count} units; retrying once a second: {failure.Message}");
+        }
+    }
+
+    private sealed class PendingExit(Run run, FenceCause killed, long endedBootMs)
+    {
+        public Run Run { get; } = run;
+
+        public FenceCause Killed { get; } = killed;
+
+        public long SinceBootMs { get; } = endedBootMs;
+
+        public long EndedBootMs { get; set; } = endedBootMs;
+
+        /// <summary>The unit's state when the main process exited, or null if not read yet.</summary>
+        public UnitState? Last { get; set; }
+
+        public long AtBootMs { get; set; }
+
+        public int BackoffMs { get; set; } = MinBackoffMs;
+    }
+}

@@ -1,0 +1,91 @@
+using System.Text;
+using Pryv.Internal.V1;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Guard.Units;
+
+/// <summary>The properties of an instance's unit; see systemd.service(5), systemd.exec(5) and systemd.resource-control(5).</summary>
+internal static class UnitProperties
+{
+    private const long MicrosecondsPerMs = 1_000;
+
+    // Instance units are ordered before the guard, so that at shutdown the guard stops each instance as its component file
+    // specifies. systemd then stops what is left, while the network is still up.
+    private const string GuardUnit = "pryvd-guard.service";
+
+    // Variables that systemd would add for a service with a user of its own.
+    private static readonly string[] _implicitVariables = ["HOME", "USER", "LOGNAME", "SHELL", "LANG"];
+
+    /// <param name="message">The message to which the property list is appended.</param>
+    /// <param name="environment">Path of the environment file.</param>
+    /// <param name="slice">The slice of all instances of this guard.</param>
+    public static void Append(BusMessage message, GuardUnitOrder unit, RunKey key, string environment, string slice)
+    {
+        var request = unit.Order;
+        message.Array("(sv)", list =>
+        {
+            list.Property("Description", "s", v => v.Text($"{key} of pryvd"))
+                .Property("Slice", "s", v => v.Text(slice))
+                .Property("After", "as", v => v.Strings(["network.target", "remote-fs.target"]))
+                .Property("Before", "as", v => v.Strings([GuardUnit]))
+                .Property("Type", "s", v => v.Text("exec"))
+                .Property("ExecStart", "a(sasb)", v => v.Array("(sasb)", a => a.Struct("sasb", line => line.Text(request.Command[0]).Strings(request.Command.Select(EscapeDollars)).Flag(false))))
+                .Property("WorkingDirectory", "s", v => v.Text(request.WorkingDirectory))
+                .Property("EnvironmentFiles", "a(sb)", v => v.Array("(sb)", a => a.Struct("sb", file => file.Text(environment).Flag(false))))
+                .Property("UnsetEnvironment", "as", v => v.Strings(_implicitVariables.Where(name => !request.Environment.Any(line => line.StartsWith(name + "=", StringComparison.Ordinal)))));
+            AppendOutput(list, $"{InstanceId.FromNumber(request.Component, request.Ordinal)}");
+            AppendStopSettings(list, unit);
+            AppendLimits(list, unit);
+            if (request.User.Length > 0)
+            {
+                list.Property("User", "s", v => v.Text(request.User));
+            }
+
+            if (request.Capabilities.Count > 0)
+            {
+                list.Property("AmbientCapabilities", "t", v => v.Long((long)Capabilities.Mask(request.Capabilities)));
+            }
+        });
+    }
+
+    // systemd would expand ${NAME} a second time. ExecStartEx with no-env-expand does not help: systemd 252 cannot read back its
+    // own record of it, and after a daemon-reload the unit would have no slice and no command.
+    private static string EscapeDollars(string argument) => argument.Replace("$", "$$", StringComparison.Ordinal);
+
+    private static void AppendOutput(BusMessage list, string instance) => list
+        .Property("StandardInput", "s", v => v.Text("null"))
+        .Property("StandardOutput", "s", v => v.Text("journal"))
+        .Property("StandardError", "s", v => v.Text("journal"))
+        .Property("SyslogIdentifier", "s", v => v.Text(instance))
+        .Property("SyslogLevelPrefix", "b", v => v.Flag(false))
+        .Property("LogExtraFields", "aay", v => v.Array("ay", a => a.Bytes(Encoding.UTF8.GetBytes($"PRYVD_INSTANCE={instance}"))));
+
+    // The unit stays loaded after it exits, so that a later guard can still read its exit status. The signal and timeout apply to
+    // leftover processes and to a manual stop; the guard itself sends the signals that the agent requests.
+    private static void AppendStopSettings(BusMessage list, GuardUnitOrder unit) => list
+        .Property("RemainAfterExit", "b", v => v.Flag(true))
+        .Property("KillMode", "s", v => v.Text("control-group"))
+        .Property("KillSignal", "i", v => v.Number('i', unit.StopSignal))
+        .Property("TimeoutStopUSec", "t", v => v.Long(Math.Max(1, unit.StopGraceMs) * MicrosecondsPerMs))
+        .Property("IgnoreSIGPIPE", "b", v => v.Flag(false))
+        .Property("OOMPolicy", "s", v => v.Text("kill"));
+
+    private static void AppendLimits(BusMessage list, GuardUnitOrder unit)
+    {
+        if (unit.MemoryBytes > 0)
+        {
+            list.Property("MemoryMax", "t", v => v.Long(unit.MemoryBytes));
+        }
+
+        if (unit.CpuMillis > 0)
+        {
+            // Microseconds of processor time in each second.
+            list.Property("CPUQuotaPerSecUSec", "t", v => v.Long(unit.CpuMillis * MicrosecondsPerMs));
+        }
+
+        if (unit.Tasks > 0)
+        {
+            list.Property("TasksMax", "t", v => v.Long(unit.Tasks));
+        }
+    }
+}

@@ -1,0 +1,126 @@
+using System.Globalization;
+using Pryvd.Model;
+
+namespace Pryvd.Health;
+
+/// <summary>
+/// Decides which nodes are unresponsive and which have recovered (H2, H6). Only a node's own reports to this leader count. No
+/// node is marked unresponsive while it is more likely that the leader itself is cut off.
+/// </summary>
+public static class FailureDetector
+{
+    /// <summary>A node that has caught up may lag behind by this many entries.</summary>
+    private const long MaxLag = 256;
+
+    private const int FewNodes = 3;
+    private const int ManyDivisor = 5;
+
+    /// <param name="self">The leader's own node.</param>
+    /// <param name="applied">The leader's applied index.</param>
+    public static Judgement Evaluate(ClusterState state, ClusterView view, NodeId self, HealthTiming timing, long applied, TimeSpan now)
+    {
+        var watched = Watched(state).ToList();
+        List<StateVerdict> verdicts = [.. watched.Where(node => HasRecovered(node, view, timing, applied, now)).Select(RecoveredVerdict), .. watched.Where(node => IsShuttingDown(node, view)).Select(ShutdownVerdict)];
+        var unresponsive = watched.Where(node => node.State != NodeState.Dead && !IsShuttingDown(node, view) && SilenceOf(node, state, view, now) >= timing.Suspect).ToList();
+        if (FindPauseReason(watched.Count, unresponsive, view, self, timing, now) is { } paused)
+        {
+            return new Judgement(verdicts, unresponsive.Count > 0 ? paused : null);
+        }
+
+        return new Judgement([.. verdicts, .. unresponsive.Select(node => Next(node, SilenceOf(node, state, view, now), timing)).OfType<StateVerdict>()], null);
+    }
+
+    /// <summary>
+    /// Whether the node had caught up at its last report. Entries committed since the previous report do not count, because under
+    /// load a node always lacks some.
+    /// </summary>
+    public static bool HasCaughtUp(NodeView node, long applied) => Math.Min(applied, node.Due) - node.Applied < MaxLag;
+
+    /// <summary>The nodes that should report.</summary>
+    public static IEnumerable<Node> Watched(ClusterState state) => state.Nodes.Active.Where(IsWatched);
+
+    public static Liveness LivenessOf(NodeId node, ClusterView view, HealthTiming timing, TimeSpan now) => view.SilenceOf(node, now) switch
+    {
+        var silence when silence >= timing.Dead => Liveness.Dead,
+        var silence when silence >= timing.Unreachable => Liveness.Unreachable,
+        var silence when silence >= timing.Suspect => Liveness.Suspect,
+        _ => Liveness.Alive,
+    };
+
+    /// <summary>Whether so many nodes are unresponsive that a network failure is more likely than node failures.</summary>
+    public static bool AreMany(int unresponsive, int watched) => unresponsive > Math.Max(FewNodes, watched / ManyDivisor);
+
+    /// <summary>Nodes in maintenance may be off, and nodes that join for the first time are handled elsewhere.</summary>
+    private static bool IsWatched(Node node) =>
+        node.State is NodeState.Ready or NodeState.Draining or NodeState.Decommissioning or NodeState.Unreachable or NodeState.Dead
+        || node is { State: NodeState.Commissioning, Transitions: > 1 };
+
+    /// <summary>
+    /// During a planned stop, a node's grace period is subtracted from its silence until it reports that it is running again.
+    /// </summary>
+    private static TimeSpan SilenceOf(Node node, ClusterState state, ClusterView view, TimeSpan now) =>
+        view.Find(node.Id) is { Stopping: false }
+            ? view.OverdueOf(node.Id, now)
+            : view.OverdueOf(node.Id, now) - TimeSpan.FromMilliseconds(state.Running.Graces.GetValueOrDefault(node.Id));
+
+    private static bool HasRecovered(Node node, ClusterView view, HealthTiming timing, long applied, TimeSpan now) =>
+        node.State is NodeState.Unreachable or NodeState.Dead
+        && view.Find(node.Id) is { Stopping: false, MachineEnds: false } known
+        && known.ReceivedAt >= view.ListeningSince
+        && now - known.ReceivedAt < timing.Suspect
+        && HasCaughtUp(known, applied);
+
+    /// <summary>
+    /// Whether the node reported that its machine is shutting down. This applies even while verdicts are paused.
+    /// </summary>
+    private static bool IsShuttingDown(Node node, ClusterView view) => node.State != NodeState.Dead && view.Find(node.Id) is { MachineEnds: true };
+
+    private static StateVerdict ShutdownVerdict(Node node) => new(node, node.State == NodeState.Unreachable ? NodeState.Dead : NodeState.Unreachable, "its machine goes down");
+
+    /// <summary>A recovered node returns to its previous state, such as draining.</summary>
+    private static StateVerdict RecoveredVerdict(Node node) => new(node, node.StateOnReturn, "it reports again");
+
+    private static string? FindPauseReason(int watched, List<Node> unresponsive, ClusterView view, NodeId self, HealthTiming timing, TimeSpan now)
+    {
+        if (now - view.ListeningSince < timing.Dead)
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"this leader has received reports for {Seconds(now - view.ListeningSince)} s; it marks no node as unresponsive before {Seconds(timing.Dead)} s");
+        }
+
+        if (view.Find(self) is null || view.SilenceOf(self, now) >= timing.Suspect)
+        {
+            return "this leader gets no reports from its own node, so it marks no node as unresponsive; check its log for agent errors";
+        }
+
+        return AreMany(unresponsive.Count, watched)
+            ? $"{unresponsive.Count} of {watched} nodes stopped reporting at once, so this leader suspects its own network and marks no node as dead until they report again; check the network of node {self}, or put nodes that are off into maintenance"
+            : null;
+    }
+
+    private static StateVerdict? Next(Node node, TimeSpan silence, HealthTiming timing) => node.State switch
+    {
+        NodeState.Unreachable when silence >= timing.Dead => new(node, NodeState.Dead, $"no report for {Seconds(silence)} s"),
+        not (NodeState.Unreachable or NodeState.Dead) when silence >= timing.Unreachable => new(node, NodeState.Unreachable, $"no report for {Seconds(silence)} s"),
+        _ => null,
+    };
+
+    private static string Seconds(TimeSpan span) => span.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture);
+}
+
+/// <summary>A node's next state, and why.</summary>
+public sealed record StateVerdict(Node Node, NodeState To, string Cause);
+
+/// <summary>All verdicts of one evaluation.</summary>
+/// <param name="Paused">Why no node is currently marked unresponsive, or null if verdicts are not paused.</param>
+public sealed record Judgement(IReadOnlyList<StateVerdict> Verdicts, string? Paused);
+
+/// <summary>The leader's assessment of a node, by the time since its last report.</summary>
+public enum Liveness
+{
+    Alive,
+
+    /// <summary>Known to this leader only; nothing is recorded.</summary>
+    Suspect,
+    Unreachable,
+    Dead,
+}

@@ -1,0 +1,83 @@
+using System.Collections.Immutable;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Health;
+
+/// <summary>
+/// The leases that this leader has granted (invariant 7, H4). An instance is not reassigned while its lease may be valid. Leases
+/// granted by previous leaders are unknown, but all have expired once this leader has led for the maximum lease duration.
+/// </summary>
+public sealed record LeaseTable
+{
+    private LeaseTable(TimeSpan ledSince) => LedSince = ledSince;
+
+    /// <summary>When this leader committed its first entry.</summary>
+    public TimeSpan LedSince { get; }
+
+    private ImmutableDictionary<InstanceId, Lease> Leases { get; init; } = ImmutableDictionary<InstanceId, Lease>.Empty;
+
+    public static LeaseTable Create(TimeSpan now) => new(now);
+
+    public Lease? Find(InstanceId instance) => Leases.GetValueOrDefault(instance);
+
+    public int Count => Leases.Count;
+
+    /// <summary>
+    /// Grants a lease for a report that arrived at <paramref name="receivedAt"/>. A grant never shortens a lease.
+    /// </summary>
+    public LeaseTable Grant(Claim claim, NodeReport report, TimeSpan receivedAt, TimeSpan ttl)
+    {
+        var until = receivedAt + HealthTiming.WaitFor(ttl);
+        var before = Find(claim.Instance);
+        var lease = new Lease(claim.Generation, report.Run, report.Sequence, before is null || until > before.Until ? until : before.Until);
+        return this with { Leases = Leases.SetItem(claim.Instance, lease) };
+    }
+
+    /// <summary>
+    /// Shortens leases to the remaining time that their holders report after a planned stop. Only a later report from the same
+    /// run of the daemon counts, and only one that was sent after the last grant arrived.
+    /// </summary>
+    public LeaseTable Shorten(NodeReport report, TimeSpan receivedAt)
+    {
+        var shorter = report.Claims
+            .Where(claim => claim.Remaining is { } remaining && Find(claim.Instance) is { } lease && lease.Generation == claim.Generation
+                && lease.Run == report.Run && lease.Sequence < report.Sequence && receivedAt + HealthTiming.WaitFor(remaining) < lease.Until)
+            .Select(claim => KeyValuePair.Create(claim.Instance, Find(claim.Instance)! with { Until = receivedAt + HealthTiming.WaitFor(claim.Remaining!.Value) }))
+            .ToList();
+        return shorter.Count == 0 ? this : this with { Leases = Leases.SetItems(shorter) };
+    }
+
+    /// <summary>
+    /// Ends leases that their holders no longer claim, because they were told to stop the instance or because their machine shuts down. Only a later
+    /// report of the same run of the daemon counts.
+    /// </summary>
+    public LeaseTable Release(NodeReport report, AssignmentTable assignments)
+    {
+        var claimed = report.Claims.Select(claim => claim.Instance).ToHashSet();
+        var released = assignments.On(report.Node).Where(assignment =>
+            (report.MachineEnds || (!assignment.Wanted && report.Applied >= assignment.Changed.Value)) && !claimed.Contains(assignment.Instance)
+            && Find(assignment.Instance) is { } lease && lease.Run == report.Run && lease.Sequence < report.Sequence);
+        return this with { Leases = Leases.RemoveRange(released.Select(assignment => assignment.Instance)) };
+    }
+
+    /// <summary>Whether no node can still run the instance under a lease.</summary>
+    /// <param name="grace">The grace period of the instance's node. A previous leader may have extended the lease by it.</param>
+    /// <param name="freshAsOf">The state used for the decision includes everything that was committed before this time.</param>
+    public bool HasExpired(InstanceId instance, HealthTiming timing, TimeSpan grace, TimeSpan freshAsOf) =>
+        freshAsOf >= LedSince + HealthTiming.WaitFor(timing.MaxLease + grace) && (Find(instance) is not { } lease || freshAsOf >= lease.Until);
+
+    /// <summary>Removes expired leases.</summary>
+    public LeaseTable Prune(TimeSpan freshAsOf) =>
+        this with { Leases = Leases.RemoveRange(Leases.Where(item => item.Value.Until <= freshAsOf).Select(item => item.Key)) };
+}
+
+/// <summary>A lease that this leader has granted.</summary>
+/// <param name="Run">The run of the daemon to which it was last granted.</param>
+/// <param name="Sequence">The report for which it was last granted.</param>
+/// <param name="Until">When the leader considers it expired, on its own clock.</param>
+public sealed record Lease(long Generation, string Run, long Sequence, TimeSpan Until);
+
+/// <summary>A node's claim that it runs a leased instance, or wants to start it.</summary>
+/// <param name="Remaining">How long the instance can still run under earlier grants, from when the report was sent. Null if the node
+/// does not know.</param>
+public sealed record Claim(InstanceId Instance, long Generation, TimeSpan? Remaining = null);

@@ -1,0 +1,111 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Runtime.Versioning;
+
+namespace Pryvd.Hosting;
+
+/// <summary>
+/// Recursive operations on a folder, using external tools, because instances may create file names that are not UTF-8 and .NET
+/// cannot read or delete those. Symbolic links are not followed.
+/// </summary>
+[SupportedOSPlatform("linux")]
+internal static class DirectoryTree
+{
+    /// <summary>The tools may print an error for every file.</summary>
+    private const int MaxErrorLength = 500;
+
+    /// <summary>The block size that 'find' reports in.</summary>
+    private const int BytesPerBlock = 512;
+
+    /// <exception cref="IOException">A file system is mounted in the folder, or the deletion is incomplete.</exception>
+    public static void Delete(string folder)
+    {
+        if (FileStat.FromPath(folder) is null)
+        {
+            return;
+        }
+
+        MountTable.RequireNoMount(folder);
+        Run(["rm", "-rf", "--one-file-system", "--", folder], $"{folder} could not be deleted");
+    }
+
+    /// <summary>
+    /// Changes the owner of all content, and of the folder itself last. Files with hard links outside the folder are left
+    /// unchanged.
+    /// </summary>
+    /// <param name="user">The uid.</param>
+    /// <param name="group">The gid.</param>
+    /// <param name="copies">Folders of the daemon that may contain hard links to the files.</param>
+    /// <exception cref="IOException">Some of the content could not be changed.</exception>
+    public static void ChownRecursive(string folder, uint user, uint group, params IEnumerable<string> copies)
+    {
+        if (new SafeChown(folder, copies) is { HasOutsideLinks: true } names)
+        {
+            names.All.ToList().ForEach(path => names.Chown(path, user, group));
+            if (Libc.ChangeOwner(folder, user, group) != 0)
+            {
+                throw new IOException($"{ChownFailedText(folder)}: {Libc.LastError()}.");
+            }
+
+            return;
+        }
+
+        Run(["chown", "-hRP", "--", string.Create(CultureInfo.InvariantCulture, $"{user}:{group}"), folder], ChownFailedText(folder));
+    }
+
+    /// <summary>Changes only the files that have the previous owner or group, and the folder itself last.</summary>
+    /// <exception cref="IOException">Some of the content could not be changed.</exception>
+    public static void ChownRecursive(string folder, FileStat previous, uint user, uint group)
+    {
+        Run(["chown", "-hRP", $"--from={previous.Owner}", "--", $"{user}", folder], ChownFailedText(folder));
+        Run(["chown", "-hRP", $"--from=:{previous.Group}", "--", $":{group}", folder], ChownFailedText(folder));
+    }
+
+    private static string ChownFailedText(string folder) => $"The owner of {folder} could not be changed to the user that the component runs as";
+
+    private static void Run(string[] command, string failed)
+    {
+        using var process = Process.Start(new ProcessStartInfo(command[0], command[1..]) { RedirectStandardError = true })!;
+        var errors = process.StandardError.ReadToEnd();
+        process.WaitForExit();
+        if (process.ExitCode != 0)
+        {
+            throw new IOException($"{failed}: {Model.Clip.To(errors.Trim(), MaxErrorLength)}");
+        }
+    }
+
+    /// <summary>
+    /// Returns the disk usage in bytes. Files that are created or deleted in the meantime may be missed. Uses 'find', because
+    /// 'du' crashes if a folder replaces a file while it runs.
+    /// </summary>
+    /// <exception cref="IOException">The folder cannot be read.</exception>
+    public static long Size(string folder)
+    {
+        // A file with several hard links counts once.
+        using var find = Process.Start(new ProcessStartInfo("find", [folder, "-ignore_readdir_race", "(", "-type", "d", "-o", "-links", "1", ")", "-printf", @"%b\n", "-o", "-printf", @"%b %D:%i\n"])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        })!;
+        find.ErrorDataReceived += (_, _) => { };
+        find.BeginErrorReadLine();
+        var (blocks, hasOutput, seen) = (0L, false, new HashSet<string>(StringComparer.Ordinal));
+        while (find.StandardOutput.ReadLine() is { } line)
+        {
+            hasOutput = true;
+            if (line.Split(' ') is [var size, var file])
+            {
+                blocks += seen.Add(file) ? Number(size) : 0;
+            }
+            else
+            {
+                blocks += Number(line);
+            }
+        }
+
+        find.WaitForExit();
+        return hasOutput ? blocks * BytesPerBlock : throw new IOException($"The size of {folder} cannot be read.");
+    }
+
+    private static long Number(string text) => long.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
+}

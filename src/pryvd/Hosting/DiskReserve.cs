@@ -1,0 +1,164 @@
+using System.Globalization;
+using System.Runtime.Versioning;
+
+namespace Pryvd.Hosting;
+
+/// <summary>
+/// Disk space in the data folder that the daemon reserves as small files. When a write fails because the disk is full, one file
+/// is deleted and the write is retried immediately. Each file also frees an inode. The daemon needs little space, so it keeps
+/// running for a long time on a disk that others have filled.
+/// </summary>
+internal sealed class DiskReserve
+{
+    /// <summary>How urgent a write is.</summary>
+    public enum Urgency
+    {
+        /// <summary>The node must persist the data before it can act.</summary>
+        Now,
+
+        /// <summary>The write can be done later, so it may not use the last chunks.</summary>
+        CanWait,
+
+        /// <summary>A copy, which simply fails when there is no space.</summary>
+        None,
+    }
+
+    public const long ChunkBytes = 256 << 10;
+    public const int ChunkCount = 64;
+
+    /// <summary>Number of chunks that only urgent writes may use.</summary>
+    public const int UrgentChunks = 24;
+
+    /// <summary>A chunk is created only if more than this stays free for others.</summary>
+    private const long MinFreeBytes = 32 << 20;
+
+    /// <summary>ENOSPC.</summary>
+    public const int FullDisk = 28;
+
+    private const int QuotaExceeded = 122;
+    private const int MaxAttempts = 8;
+
+    private readonly Lock _lock = new();
+    private readonly string _folder;
+    private readonly HashSet<int> _chunks;
+
+    private DiskReserve(string folder)
+    {
+        _folder = folder;
+        _chunks = Directory.Exists(folder) ? [.. Enumerable.Range(0, ChunkCount).Where(number => File.Exists(PathOf(number)))] : [];
+    }
+
+    /// <summary>The reserve of this process's data folder, or null in a process without one.</summary>
+    public static DiskReserve? Current { get; set; }
+
+    public int RemainingChunks
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _chunks.Count;
+            }
+        }
+    }
+
+    public static DiskReserve In(string dataDir) => new(Path.Combine(Path.GetFullPath(dataDir), "reserve"));
+
+    /// <summary>Whether a write failed because the disk is full or the user's quota is exceeded.</summary>
+    /// <param name="error">The errno, which .NET exposes as the HResult of an exception.</param>
+    public static bool IsFull(int error) => error is FullDisk or QuotaExceeded;
+
+    /// <summary>
+    /// Runs an action that writes a small file, and retries it with space from the reserve while the disk is full.
+    /// </summary>
+    public static void RetryIfFull(Action write)
+    {
+        for (var tries = 1; ; tries++)
+        {
+            try
+            {
+                write();
+                return;
+            }
+            catch (IOException failure) when (TryReleaseFor(failure, tries))
+            {
+                // The released space is available now, unless another writer took it first.
+            }
+        }
+    }
+
+    /// <summary>
+    /// Releases a chunk if the write failed because the disk is full. Returns whether the write should be retried.
+    /// </summary>
+    /// <param name="tries">Number of attempts so far.</param>
+    public static bool TryReleaseFor(IOException failure, int tries) => IsFull(failure.HResult) && tries < MaxAttempts && Current?.TryRelease(Urgency.Now) == true;
+
+    /// <summary>Frees <see cref="ChunkBytes"/> of disk space. Returns false if no chunk is available for this urgency.</summary>
+    public bool TryRelease(Urgency urgency)
+    {
+        lock (_lock)
+        {
+            if (urgency == Urgency.None || _chunks.Count <= (urgency == Urgency.CanWait ? UrgentChunks : 0))
+            {
+                return false;
+            }
+
+            var number = _chunks.First();
+            File.Delete(PathOf(number));
+            return _chunks.Remove(number);
+        }
+    }
+
+    /// <summary>Recreates missing chunks, as far as there is free space.</summary>
+    /// <exception cref="IOException">A write failed for a reason other than a full disk.</exception>
+    [SupportedOSPlatform("linux")]
+    public void Fill()
+    {
+        try
+        {
+            CreateMissing();
+        }
+        catch (IOException full) when (IsFull(full.HResult))
+        {
+            // The disk may have free bytes but no free inodes. The next disk check retries.
+        }
+    }
+
+    [SupportedOSPlatform("linux")]
+    private void CreateMissing()
+    {
+        lock (_lock)
+        {
+            // Operators may have deleted chunks to free space.
+            _chunks.RemoveWhere(number => !File.Exists(PathOf(number)));
+            Directory.CreateDirectory(_folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            for (var number = 0; number < ChunkCount && _chunks.Count < ChunkCount && new DriveInfo(_folder).AvailableFreeSpace > MinFreeBytes + ChunkBytes; number++)
+            {
+                if (!_chunks.Contains(number))
+                {
+                    CreateChunk(PathOf(number));
+                    _chunks.Add(number);
+                }
+            }
+        }
+    }
+
+    [SupportedOSPlatform("linux")]
+    private static void CreateChunk(string path)
+    {
+        using var file = new FileStream(path, new FileStreamOptions
+        {
+            Mode = FileMode.Create,
+            Access = FileAccess.Write,
+            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+        });
+        if (Libc.Allocate(file.SafeFileHandle, 0, ChunkBytes) is not 0 and var error)
+        {
+            file.Dispose();
+            File.Delete(path);
+            throw new IOException($"{path} could not be allocated (error {error}).", error);
+        }
+    }
+
+    private string PathOf(int number) => Path.Combine(_folder, number.ToString(CultureInfo.InvariantCulture));
+}

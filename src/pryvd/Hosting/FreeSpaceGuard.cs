@@ -1,0 +1,69 @@
+namespace Pryvd.Hosting;
+
+/// <summary>Cancels a copy before it uses the last free space on its disk, which would make all other writers fail too.</summary>
+internal sealed class FreeSpaceGuard : IDisposable
+{
+    /// <summary>
+    /// The space that copies, downloads and extractions leave free on each disk for the instances and the daemon.
+    /// </summary>
+    public const long MinFreeBytes = 64L << 20;
+
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly CancellationTokenSource _cancellation;
+    private readonly Timer _timer;
+    private readonly DriveInfo _disk;
+
+    /// <param name="folder">The destination folder.</param>
+    /// <param name="cancel">Cancels the copy for any other reason.</param>
+    public FreeSpaceGuard(string folder, CancellationToken cancel)
+    {
+        _cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        _disk = new DriveInfo(folder);
+        _timer = new Timer(_ => Check(), null, CheckInterval, CheckInterval);
+    }
+
+    /// <summary>The token that the copy must observe.</summary>
+    public CancellationToken Token => _cancellation.Token;
+
+    /// <summary>Why the copy was cancelled, or null while there is enough space.</summary>
+    public string? AbortReason { get; private set; }
+
+    public void Dispose()
+    {
+        using (var ended = new ManualResetEvent(false))
+        {
+            if (_timer.Dispose(ended))
+            {
+                ended.WaitOne();
+            }
+        }
+
+        _cancellation.Dispose();
+    }
+
+    private void Check()
+    {
+        if (AbortReason is null && Free() is { } free && free < MinFreeBytes)
+        {
+            AbortReason = $"the disk of {_disk.Name} has no room for the rest: {Model.Quantities.FormatApproximateSize(free)} are free, and the last {Model.Quantities.FormatApproximateSize(MinFreeBytes)} are reserved for what runs there";
+            _cancellation.Cancel();
+        }
+    }
+
+    /// <summary>
+    /// Returns null if the folder is gone or the disk cannot be queried. The copy will hit that error itself, and an exception in
+    /// a timer callback would crash the daemon.
+    /// </summary>
+    private long? Free()
+    {
+        try
+        {
+            return _disk.AvailableFreeSpace;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+}

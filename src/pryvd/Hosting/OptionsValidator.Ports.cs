@@ -1,0 +1,77 @@
+using System.Globalization;
+using System.Net;
+
+namespace Pryvd.Hosting;
+
+/// <summary>Validates the optional listeners and exporters besides the peer port. All are off by default.</summary>
+internal sealed partial class OptionsValidator
+{
+    /// <summary>The HTTP port has no authentication unless tokens are configured, and tokens require TLS.</summary>
+    private IPEndPoint? Http()
+    {
+        var endPoint = Loopback("http", DaemonOptions.DefaultHttpPort);
+        var isSecured = One("http_certificate") is not null && One("http_token_file") is not null;
+        if (endPoint is not null && !isSecured && !IPAddress.IsLoopback(endPoint.Address))
+        {
+            var fallback = new IPEndPoint(IPAddress.Loopback, DaemonOptions.DefaultHttpPort);
+            Report(One("http")!, $"'http' cannot listen on '{endPoint}' without 'http_certificate' and 'http_token_file': without authentication it serves this machine only, for example on {fallback}. From elsewhere: ssh -L {fallback.Port}:{fallback} NODE.");
+        }
+
+        if (!isSecured && (One("http_certificate") ?? One("http_token_file")) is { } half)
+        {
+            Report(half, "'http_certificate' and 'http_token_file' must be set together: a token is not secret without TLS.");
+        }
+
+        return endPoint;
+    }
+
+    /// <summary>Parses on, off or IP:PORT. The default is off, and 'on' means the loopback address.</summary>
+    private IPEndPoint? Loopback(string key, int port)
+    {
+        var defaultEndPoint = new IPEndPoint(IPAddress.Loopback, port);
+        if (One(key) is not { Text: not "off" } item)
+        {
+            return null;
+        }
+
+        if (item.Text == "on" || (IPEndPoint.TryParse(item.Text, out var endPoint) && endPoint.Port != 0))
+        {
+            return item.Text == "on" ? defaultEndPoint : IPEndPoint.Parse(item.Text);
+        }
+
+        Report(item, $"'{key}' must be on, off or IP:PORT, for example {defaultEndPoint}, not '{item.Text}'.");
+        return null;
+    }
+
+    private int? Statsd()
+    {
+        if (One("statsd") is not { Text: not "off" } item)
+        {
+            return null;
+        }
+
+        if (item.Text == "on" || (ushort.TryParse(item.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0))
+        {
+            return item.Text == "on" ? DaemonOptions.DefaultStatsdPort : int.Parse(item.Text, CultureInfo.InvariantCulture);
+        }
+
+        Report(item, $"'statsd' must be on, off or a port, for example {DaemonOptions.DefaultStatsdPort}, not '{item.Text}'.");
+        return null;
+    }
+
+    private Uri? Otlp()
+    {
+        if (One("otlp") is not { Text: not "off" } item)
+        {
+            return null;
+        }
+
+        if (Uri.TryCreate(item.Text, UriKind.Absolute, out var address) && address is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" })
+        {
+            return address;
+        }
+
+        Report(item, $"'otlp' must be the address of a receiver, for example http://localhost:4318, not '{item.Text}'.");
+        return null;
+    }
+}

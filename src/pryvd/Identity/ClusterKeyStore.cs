@@ -1,0 +1,40 @@
+using Pryvd.Hosting;
+
+namespace Pryvd.Identity;
+
+/// <summary>Stores the authority's key and the cluster's sealing key in identity/custody/. Only voters have them.</summary>
+public sealed class ClusterKeyStore(string path)
+{
+    // Written last, so its presence implies that the other file exists too.
+    private readonly string _sealingPath = Path.Combine(path, "cluster-sealing.key");
+    private readonly string _authorityPath = Path.Combine(path, "ca.key");
+
+    public bool Exists => File.Exists(_sealingPath);
+
+    /// <summary>Stores the keys after verifying that they belong to this cluster.</summary>
+    /// <exception cref="IdentityException">The authority's key does not match the certificate, or the sealing key is
+    /// malformed.</exception>
+    public void Store(ClusterKeys keys, byte[] authorityCertificate)
+    {
+        using var authority = ClusterAuthority.Load(authorityCertificate, keys.AuthorityKey);
+        using var sealing = new ClusterSealer(keys.SealingKey);
+        DurableFile.CreateFolder(path);
+        KeyFile.WriteKey(_authorityPath, keys.AuthorityKey);
+        KeyFile.Write(_sealingPath, keys.SealingKey);
+    }
+
+    /// <exception cref="IdentityException">A file is missing, damaged or open to others.</exception>
+    public ClusterKeys Load() => new(KeyFile.ReadKey(_authorityPath), KeyFile.Read(_sealingPath));
+
+    /// <summary>Deletes the keys when this node is no longer a voter.</summary>
+    public void Drop()
+    {
+        if (Directory.Exists(path))
+        {
+            DurableFile.Delete(_sealingPath);
+            DurableFile.Delete(_authorityPath);
+            DirectoryTree.Delete(path);
+            DurableFile.Flush(Path.GetDirectoryName(path)!);
+        }
+    }
+}

@@ -1,0 +1,64 @@
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Pryv.Internal.V1;
+
+namespace Pryvd.Identity;
+
+/// <summary>
+/// The two secrets of a cluster that voters keep: the authority's private key (PKCS#8) and the cluster's sealing key.
+/// Log, state and snapshots hold them only in the wrapped form.
+/// </summary>
+public sealed class ClusterKeys(byte[] authorityKey, byte[] sealingKey) : IDisposable
+{
+    public ReadOnlySpan<byte> AuthorityKey => authorityKey;
+
+    public ReadOnlySpan<byte> SealingKey => sealingKey;
+
+    /// <summary>Encrypts both keys for the operator's recovery key.</summary>
+    /// <param name="recoveryKey">SubjectPublicKeyInfo, as recorded by the cluster's first command.</param>
+    /// <param name="clusterId">The keys can be unwrapped only for this cluster.</param>
+    /// <exception cref="SealException">The recovery key is not a P-256 key.</exception>
+    public byte[] WrapFor(ReadOnlySpan<byte> recoveryKey, string clusterId)
+    {
+        var plain = ToMessage().ToByteArray();
+        try
+        {
+            return PublicKeySealer.SealFor(recoveryKey, plain, SealContext.ForClusterKeys(clusterId));
+        }
+        finally
+        {
+            CryptographicOperations.ZeroMemory(plain);
+        }
+    }
+
+    /// <exception cref="SealException">The data was modified, or wrapped for another recovery key or cluster.</exception>
+    public static ClusterKeys Unwrap(RecoveryKey recoveryKey, ReadOnlySpan<byte> wrapped, string clusterId)
+    {
+        var plain = recoveryKey.Open(wrapped, SealContext.ForClusterKeys(clusterId));
+        try
+        {
+            return FromMessage(TakeCustodyRequest.Parser.ParseFrom(plain));
+        }
+        catch (InvalidProtocolBufferException e)
+        {
+            throw new SealException(SealFault.Unknown, "The wrapped keys were decrypted, but this build cannot read their format.", e);
+        }
+        finally
+        {
+            CryptographicOperations.ZeroMemory(plain);
+        }
+    }
+
+    /// <summary>Builds the message in which a voter sends the keys to a new voter, over peer TLS.</summary>
+    public TakeCustodyRequest ToMessage() =>
+        new() { AuthorityKey = ByteString.CopyFrom(authorityKey), SealingKey = ByteString.CopyFrom(sealingKey) };
+
+    public static ClusterKeys FromMessage(TakeCustodyRequest message) =>
+        new(message.AuthorityKey.ToByteArray(), message.SealingKey.ToByteArray());
+
+    public void Dispose()
+    {
+        CryptographicOperations.ZeroMemory(authorityKey);
+        CryptographicOperations.ZeroMemory(sealingKey);
+    }
+}

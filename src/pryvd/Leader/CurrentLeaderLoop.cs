@@ -1,0 +1,89 @@
+using Grpc.Core;
+using Pryv.Internal.V1;
+using Pryvd.Health;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Pryvd.Planning;
+using Pryvd.Rpc;
+using Pryvd.Sessions;
+using Pryvd.Sessions.Pulling;
+using Actor = Pryvd.Model.Actor;
+
+namespace Pryvd.Leader;
+
+/// <summary>
+/// Gives access to the leader loop of the current session: routes reports to it and exposes its view of the cluster.
+/// </summary>
+internal sealed class CurrentLeaderLoop(NodeHost host)
+{
+    private volatile LeaderLoopRunner? _runner;
+
+    /// <summary>Whether the node has recently reported to this leader.</summary>
+    public bool IsReporting(NodeId node) => RecentView(node) is not null;
+
+    /// <summary>Whether the node has recently reported and has caught up with the log.</summary>
+    public bool HasCaughtUp(NodeId node) => RecentView(node) is { } known && FailureDetector.HasCaughtUp(known, host.RequireSession().Store.Applied.Value);
+
+    /// <summary>Time since the node's last report, or null while failure verdicts are paused.</summary>
+    public TimeSpan? SilenceOf(NodeId node) => Paused is null && _runner?.Input is { } input ? input.View.SilenceOf(node, input.Now) : null;
+
+    /// <summary>Looks up the score that each node reports. Null while this leader has no view yet.</summary>
+    public Func<NodeId, int?>? ScoreOf => _runner?.Input is { } input ? node => input.View.Find(node)?.Score : null;
+
+    /// <summary>The input for the next plan, or null while this leader has no view yet.</summary>
+    public PlanInput? Input => _runner?.Input;
+
+    /// <summary>Why no node is currently marked unresponsive, or null.</summary>
+    public string? Paused => _runner?.Paused;
+
+    public void Register(LeaderCalls leader)
+    {
+        leader.Register<AgentReport>("/pryv.internal.v1.Peer/ReportAgent", async (report, actor, cancel) => await ReportAsync(report, actor, cancel), runsInline: false);
+        leader.Register<ReadIndexRequest>(ReadIndexClient.Method, async (_, _, _) => await ReadIndexAsync(), runsInline: true);
+    }
+
+    public Task RunAsync(MemberSession session)
+    {
+        var runner = new LeaderLoopRunner(session, host.Logger);
+        _runner = runner;
+        return runner.RunAsync();
+    }
+
+    /// <summary>Returns the index that an observer must have applied before it answers a linearizable read.</summary>
+    private async Task<ReadIndexReply> ReadIndexAsync() => await host.RequireSession().ReadIndexAsync() is { } index
+        ? new ReadIndexReply { Index = index.Value }
+        : throw new NotLeaderException();
+
+    private NodeView? RecentView(NodeId node) =>
+        _runner?.Input is { } input && input.View.SilenceOf(node, input.Now) < HealthTiming.From(input.State).Unreachable ? input.View.Find(node) : null;
+
+    private async Task<AgentReportReply> ReportAsync(AgentReport report, Actor actor, CancellationToken cancel)
+    {
+        var session = host.RequireSession();
+        if (!IsOwnReport(session, report, actor))
+        {
+            // A new leader may first have to apply the entry in which its predecessor admitted the node.
+            _ = await session.ReadIndexAsync().WaitAsync(cancel) ?? throw new NotLeaderException();
+            if (!IsOwnReport(session, report, actor))
+            {
+                throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {actor.Node} reported for node {Clip.To(report.NodeId, Names.MaxName)}; a node may only report for itself."));
+            }
+        }
+
+        var reply = await (_runner ?? throw new NotLeaderException()).ReportAsync(report, cancel);
+        if (report.ClockMs > 0 && report.NodeId != session.NodeId)
+        {
+            session.Time.RecordNodeClock(report.NodeId, report.ClockMs);
+        }
+
+        reply.TimeMs = session.Time.NowMs;
+        return reply;
+    }
+
+    private static bool IsOwnReport(ClusterSession session, AgentReport report, Actor actor) =>
+        session.Store.Read().State.Nodes.Find(new NodeId(report.NodeId))?.Name == actor.Node;
+
+    /// <summary>The leader loop's last view combined with the current state, for answering calls to the leader.</summary>
+    /// <exception cref="NotLeaderException">There is no view yet.</exception>
+    public PlanInput InputNow => _runner?.Input is { } input ? input with { State = host.RequireSession().Store.Read().State } : throw new NotLeaderException();
+}

@@ -1,0 +1,81 @@
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+using Pryv.Consensus;
+using Pryv.Internal.V1;
+using Pryvd.Health;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Pryvd.Rpc;
+using Pryvd.Sessions;
+
+namespace Pryvd.Leader;
+
+/// <summary>
+/// Decommissions nodes that have been dead for longer than the policy allows (M10), one at a time. The reason for keeping a node
+/// is reported once.
+/// </summary>
+/// <param name="session">The leader's session.</param>
+/// <param name="members">Removes the nodes from the cluster.</param>
+/// <param name="unresponsiveFor">Returns how long this leader has had no report from a node, or null while failure detection is
+/// paused.</param>
+internal sealed class DeadNodeRetirer(MemberSession session, Members members, Func<NodeId, TimeSpan?> unresponsiveFor)
+{
+    private readonly Dictionary<NodeId, string> _reportedObstacles = [];
+    private Term _term;
+
+    public async Task RunAsync(ClusterState state)
+    {
+        if (session.Term != _term)
+        {
+            _reportedObstacles.Clear();
+            _term = session.Term;
+        }
+
+        foreach (var node in state.Nodes.Active.Where(node => node.State == NodeState.Dead && IsDue(state, node)).ToList())
+        {
+            var votes = session.Configuration.Voters.Any(member => member.Node == node.Id.Value);
+            if (Retirement.Obstacle(state, node, votes) is not { } obstacle)
+            {
+                await RetireAsync(state, node);
+                return;
+            }
+
+            if (_reportedObstacles.GetValueOrDefault(node.Id) != obstacle)
+            {
+                await KeepAsync(node, obstacle);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Reads the node's history from disk only if the node has been unresponsive to this leader for long enough.
+    /// </summary>
+    private bool IsDue(ClusterState state, Node node) =>
+        unresponsiveFor(node.Id) is { } unresponsive
+        && Retirement.IsDue(state.Settings.RetireAfterMinutes, TimeSpan.MaxValue, unresponsive)
+        && Retirement.IsDue(state.Settings.RetireAfterMinutes, DeadFor(state, node), unresponsive);
+
+    /// <summary>Returns the time since the node was last declared dead. The history lists the newest entry first.</summary>
+    private TimeSpan DeadFor(ClusterState state, Node node) =>
+        session.Store.Read().NodeHistory(node.Id).FirstOrDefault(step => step.To == NodeState.Dead) is { } death
+            ? TimeSpan.FromMilliseconds(session.Time.NowMs - state.PastMs(death.TimeMs))
+            : TimeSpan.Zero;
+
+    private async Task RetireAsync(ClusterState state, Node node)
+    {
+        var cause = string.Create(CultureInfo.InvariantCulture, $"dead for longer than {SettingRule.RetireAfterMinutes.Key} ({state.Settings.RetireAfterMinutes}) allows");
+        await members.DismissAsync(node.Id.Value, "decommissioned", cause, Self);
+        session.Context.Logger.LogWarning("Node {Node} was retired: {Reason}. It can join again with a new token", node.Name, cause);
+    }
+
+    private async Task KeepAsync(Node node, string obstacle)
+    {
+        var envelope = RequestIds.Envelope("", Self, obstacle);
+        envelope.KeepNode = new KeepNode { NodeId = node.Id.Value };
+        await LeaderCalls.ProposeAsync(session, envelope);
+        session.Context.Logger.LogWarning("Node {Node} has been dead for longer than {Setting} allows, but is not retired: {Reason}", node.Name, SettingRule.RetireAfterMinutes.Key, obstacle);
+        _reportedObstacles[node.Id] = obstacle;
+    }
+
+    private Model.Actor Self => new(session.NodeName, -1, 0);
+}

@@ -1,0 +1,48 @@
+using Pryvd.Planning;
+
+namespace Pryvd.Leader;
+
+/// <summary>Converts the planner's decisions to their protobuf form for commands.</summary>
+internal static class DecisionMessages
+{
+    public static Pryv.Internal.V1.Decision ToProto(Planning.Decision decision)
+    {
+        var message = new Pryv.Internal.V1.Decision
+        {
+            Component = decision.Instance.Component,
+            Ordinal = decision.Instance.Number,
+            Action = Word(decision.Action),
+            Reason = decision.Reason,
+            ComponentVersion = decision.ComponentVersion,
+            AssignmentChanged = decision.AssignmentChanged.Value,
+            NodeChanged = decision.NodeChanged.Value,
+            CopyMomentMs = decision.CopyMomentMs,
+            PrimaryChanged = decision.Primary?.Changed.Value ?? 0,
+        };
+        message.NodeId = decision.Action is DecisionAction.Place or DecisionAction.Standby or DecisionAction.CopyKept or DecisionAction.StandbyReady ? decision.Node.Value : "";
+        foreach (var (name, number) in decision.Ports)
+        {
+            message.Ports.Add(name, number);
+        }
+
+        return message;
+    }
+
+    public static Pryv.Internal.V1.UpdateStep ToProto(Planning.UpdateStep step) => new()
+    {
+        Component = step.Component,
+        Action = step.Action == UpdateAction.RollBack ? "roll_back" : step.Action.ToString().ToLowerInvariant(),
+        Reason = step.Reason,
+        ComponentVersion = step.Version,
+        ToVersion = step.RollbackVersion,
+    };
+
+    public static string Word(DecisionAction action) => action switch
+    {
+        DecisionAction.CopyKept => "copy_kept",
+        DecisionAction.StandbyReady => "standby_ready",
+        DecisionAction.InSync => "in_sync",
+        DecisionAction.OutOfSync => "out_of_sync",
+        _ => action.ToString().ToLowerInvariant(),
+    };
+}

@@ -1,0 +1,35 @@
+using Pryv.Internal.V1;
+
+namespace Pryvd.Leader;
+
+/// <summary>An action that the leader loop asks its runner to carry out.</summary>
+public abstract record LeaderEffect
+{
+    private LeaderEffect()
+    {
+    }
+
+    /// <summary>
+    /// Asks a quorum to confirm that this node is the leader. The result arrives as <see cref="LeaderEvent.Confirmed"/>.
+    /// </summary>
+    public sealed record Confirm(long Round) : LeaderEffect;
+
+    /// <summary>Proposes a command. The result arrives as <see cref="LeaderEvent.Answered"/>.</summary>
+    /// <param name="Command">The command and its cause. The runner fills in version, time and actor.</param>
+    public sealed record Propose(long Proposal, CommandEnvelope Command) : LeaderEffect;
+
+    public sealed record Reply(long Ticket, AgentReportReply Message) : LeaderEffect;
+
+    /// <summary>Rejects a report. The node retries.</summary>
+    public sealed record Refuse(long Ticket, string Reason) : LeaderEffect;
+
+    /// <summary>Transfers leadership to another voter, because this node is about to be updated.</summary>
+    public sealed record HandOver : LeaderEffect;
+
+    /// <summary>Reports a bug in pryvd that blocks one task. The other tasks continue.</summary>
+    /// <param name="Work">Description of the task, worded to fit into the middle of a sentence.</param>
+    public sealed record Fault(string Work, Exception Failure) : LeaderEffect;
+
+    /// <summary>Writes a message to the daemon's log.</summary>
+    public sealed record Log(bool Warning, string Message) : LeaderEffect;
+}

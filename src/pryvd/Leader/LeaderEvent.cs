@@ -1,0 +1,56 @@
+using Pryv.Consensus;
+using Pryv.Internal.V1;
+using Pryvd.Model;
+
+namespace Pryvd.Leader;
+
+/// <summary>An input to the leader loop.</summary>
+public abstract record LeaderEvent
+{
+    private LeaderEvent()
+    {
+    }
+
+    /// <summary>This node is the leader, has committed an entry of its own term, and has applied all earlier entries.</summary>
+    public sealed record LeadershipGained(ClusterState State, LogIndex Applied, Epoch Epoch) : LeaderEvent
+    {
+        /// <summary>Current cluster time. The time of the last command may be much older.</summary>
+        public long TimeMs { get; init; } = State.TimeMs;
+    }
+
+    /// <summary>This node is no longer the leader.</summary>
+    public sealed record LeadershipLost : LeaderEvent;
+
+    /// <summary>The state changed because a command was applied.</summary>
+    public sealed record Changed(ClusterState State, LogIndex Applied) : LeaderEvent;
+
+    /// <summary>A node's report arrived. The node id in the report matches the sender's certificate.</summary>
+    /// <param name="Ticket">Matches the reply to the request.</param>
+    public sealed record Reported(long Ticket, AgentReport Report) : LeaderEvent;
+
+    /// <summary>The result of <see cref="LeaderEffect.Confirm"/>.</summary>
+    /// <param name="Leads">True if a quorum confirmed this node's leadership after the round started. The state then includes
+    /// everything committed before the round.</param>
+    public sealed record Confirmed(long Round, bool Leads, ClusterState State, LogIndex Applied) : LeaderEvent;
+
+    /// <summary>The result of <see cref="LeaderEffect.Propose"/>.</summary>
+    /// <param name="Index">Log index at which the command was applied.</param>
+    /// <param name="Message">Why the command or a part of it was rejected, or empty.</param>
+    public sealed record Answered(long Proposal, ProposalOutcome Outcome, LogIndex Index, string Message) : LeaderEvent;
+
+    /// <summary>A periodic timer tick.</summary>
+    public sealed record Tick : LeaderEvent;
+}
+
+/// <summary>The outcome of a proposal.</summary>
+public enum ProposalOutcome
+{
+    /// <summary>The command was applied, although the state machine may have rejected parts of it.</summary>
+    Applied,
+
+    /// <summary>The command was not accepted and will never be applied.</summary>
+    Rejected,
+
+    /// <summary>The command may or may not be applied later.</summary>
+    Unknown,
+}

@@ -1,0 +1,144 @@
+using Pryv.Consensus;
+using Pryvd.Commands;
+using Pryvd.Health;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+using Pryvd.Operations;
+using Pryvd.Planning;
+
+namespace Pryvd.Leader;
+
+/// <summary>Drives jobs. Each advances one step at a time, based only on its record (R9).</summary>
+public sealed partial class LeaderLoop
+{
+    /// <summary>Maps each job change in flight to its job id.</summary>
+    private readonly Dictionary<long, long> _steps = [];
+
+    /// <summary>When this leader first saw the current version of each job.</summary>
+    private readonly Dictionary<long, (LogIndex Changed, TimeSpan Since)> _jobs = [];
+
+    /// <summary>After this many attempts, a node that is the only possible leader runs the job step on itself.</summary>
+    private const int MaxHandOvers = 3;
+
+    private static readonly TimeSpan HandOverInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>How often to check whether a job should start automatically. The check scans all nodes and instances.</summary>
+    private static readonly TimeSpan AutoStartInterval = TimeSpan.FromSeconds(1);
+
+    private TimeSpan _lastAutoStart;
+    private bool _jobWaitsForLease;
+    private TimeSpan _handedOverAt;
+    private int _handOvers;
+
+    private void DriveJobs()
+    {
+        if ((_state.Jobs.IsEmpty && _now - _lastAutoStart < AutoStartInterval) || !HaveAllNodesReported())
+        {
+            return;
+        }
+
+        TryDo("starting jobs that are due", StartAutomaticJobs);
+        foreach (var id in _jobs.Keys.Where(id => _state.Jobs.GetValueOrDefault(id) is not { IsOpen: true }).ToList())
+        {
+            _jobs.Remove(id);
+        }
+
+        _jobWaitsForLease = false;
+        foreach (var job in _state.Jobs.Values.Where(job => job.IsOpen && !_steps.ContainsValue(job.Id)))
+        {
+            TryDo($"job {job.Id}", () =>
+            {
+                if (JobRules.Next(job, StepInputOf(job)) is { } change)
+                {
+                    ApplyJobChange(job, change);
+                }
+            });
+        }
+    }
+
+    /// <summary>Switchovers of primaries start first, because a follower can then move without making any client wait.</summary>
+    private void StartAutomaticJobs()
+    {
+        if (_now - _lastAutoStart < AutoStartInterval || _steps.ContainsValue(0))
+        {
+            return;
+        }
+
+        _lastAutoStart = _now;
+        var yielding = AutomaticSwitchovers.Due(_state, TimeMs).ToList();
+        var moving = DrainMoves.Due(_state, TimeMs).Where(assignment => Destinations.Choose(Input!, assignment, null).Node is not null).Select(DrainMoves.CreateJob);
+        var failing = AutomaticFailovers.Due(_state, node => _view.SilenceOf(node, _now), Input!.StandbyOf, TimeMs).Where(ClearForFailover).Select(AutomaticFailovers.CreateJob);
+        var returning = DataRollbackScheduler.Due(_state, Input!.StandbyOf, TimeMs);
+        foreach (var job in yielding.Concat(moving).Concat(failing).Concat(returning).ToList())
+        {
+            _steps.Add(Propose($"{job.Subjects[0].Split('/', 2)[^1]} {(job.Kind == RestoreJob.Kind.Name ? "gets its data from before the update" : "has to leave its node")}", envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))), 0);
+        }
+    }
+
+    /// <summary>Returns whether the failover can start now. If a job is in its way, ends that job first.</summary>
+    private bool ClearForFailover(Assignment assignment)
+    {
+        if (JobPreemption.BlockingJob(_state, assignment) is not { } blocking)
+        {
+            return true;
+        }
+
+        if (!_steps.ContainsValue(blocking.Id))
+        {
+            ApplyJobChange(blocking, new JobChange(JobPreemption.Preempt(_state, blocking, assignment), []));
+        }
+
+        return false;
+    }
+
+    private void ApplyJobChange(Job job, JobChange change)
+    {
+        if (!change.NeedsOtherLeader)
+        {
+            _steps.Add(Propose($"job {job.Id} ({job.Kind})", envelope => envelope.PutJob = JobRecords.ToProto(change)), job.Id);
+        }
+        else if (_now - _handedOverAt >= HandOverInterval)
+        {
+            (_handedOverAt, _handOvers) = (_now, _handOvers + 1);
+            _effects.Add(new LeaderEffect.HandOver());
+        }
+    }
+
+    /// <summary>
+    /// A lease's expiry is judged as of a time that a quorum has confirmed, so a job that waits for one requests such a
+    /// confirmation.
+    /// </summary>
+    private bool HasLeaseEnded(PlanInput input, Assignment assignment)
+    {
+        var hasEnded = input.LeaseHasExpired(assignment);
+        _jobWaitsForLease |= !hasEnded;
+        return hasEnded;
+    }
+
+    private StepInput StepInputOf(Job job)
+    {
+        if (_jobs.GetValueOrDefault(job.Id).Changed != job.Changed)
+        {
+            _jobs[job.Id] = (job.Changed, _now);
+        }
+
+        return new StepInput
+        {
+            State = _state,
+            Waited = _now - _jobs[job.Id].Since,
+            NowMs = TimeMs,
+            Leader = self,
+            MayHandOver = _handOvers < MaxHandOvers && _state.Nodes.Active.Any(node => node.Id != self && !node.Member.IsNone && node.Role != NodeRole.Witness),
+            IsResponsive = node => _view.Find(node) is { Stopping: false, MachineEnds: false } known && _view.SilenceOf(node, _now) < Timing.Suspect && FailureDetector.HasCaughtUp(known, _applied.Value),
+            HasReported = assignment => _view.Find(assignment.Node) is { IsPartial: false } known && known.Applied >= assignment.Changed.Value && !known.Differing.Contains(assignment.Instance),
+            HasStopped = assignment => Input is { } input && (input.IsStopped(assignment) || (!assignment.Wanted && _state.Nodes.Find(assignment.Node) is null or { IsRemoved: true })) && HasLeaseEnded(input, assignment),
+            PositionOf = copy => Input?.PositionOf(copy),
+            StandbyOf = assignment => Input?.StandbyOf(assignment),
+            IsFenced = assignment => _state.Nodes.Find(assignment.Node) is null or { IsRemoved: true } or { State: NodeState.Dead } && Input is { } input && HasLeaseEnded(input, assignment),
+            HomeOf = HomeOf,
+            DestinationOf = (assignment, node) => Destinations.Choose(Input!, assignment, node),
+            ResultOf = work => _view.Find(work.Node)?.Work.FirstOrDefault(result => result.Id == work.Id),
+        };
+    }
+}

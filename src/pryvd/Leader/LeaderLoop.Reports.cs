@@ -1,0 +1,174 @@
+using Pryv.Internal.V1;
+using Pryvd.Health;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Leader;
+
+/// <summary>Handles node reports and grants leases in the replies (invariant 7).</summary>
+public sealed partial class LeaderLoop
+{
+    /// <summary>
+    /// Reports that wait for the next confirmation round, and reports in the current round. Each holds at most one report per
+    /// node.
+    /// </summary>
+    private readonly Dictionary<NodeId, PendingReport> _waiting = [];
+    private readonly Dictionary<NodeId, PendingReport> _inRound = [];
+    private long _lastRound;
+    private (long Number, TimeSpan BeganAt)? _round;
+
+    private sealed record PendingReport(long Ticket, NodeReport Report, TimeSpan ReceivedAt);
+
+    private void OnReported(LeaderEvent.Reported reported)
+    {
+        var error = !Leads ? "this node is not the leader" : Validate(reported.Report);
+        if (error is not null)
+        {
+            _effects.Add(new LeaderEffect.Refuse(reported.Ticket, error));
+            return;
+        }
+
+        var report = ReportReader.Read(reported.Report);
+        Observe(report);
+        QueueStatuses(report, ReportReader.ChangedStatuses(reported.Report, _state.Running));
+        if (report.Stopping)
+        {
+            RequestGrace(report.Node);
+        }
+
+        if (report.Claims.Count == 0 && !report.Stopping)
+        {
+            _effects.Add(new LeaderEffect.Reply(reported.Ticket, Reply(report.Node)));
+            return;
+        }
+
+        RejectOlderReport(_waiting, report.Node);
+        _waiting[report.Node] = new PendingReport(reported.Ticket, report, _now);
+        StartRound(isNeeded: true);
+    }
+
+    private string? Validate(AgentReport report) => _state.Nodes.Find(new NodeId(report.NodeId)) is not { IsRemoved: false }
+        ? $"node {Clip.To(report.NodeId, Names.MaxName)} is unknown or was removed from the cluster"
+        : ReportReader.Validate(report);
+
+    private void Observe(NodeReport report)
+    {
+        var before = _view.Find(report.Node);
+        _view = _view.Observe(report, _now, _applied.Value, Timing.Suspect);
+        _leases = _leases.Release(report, _state.Running.Assignments).Shorten(report, _now);
+        _isDirty |= _waits && (before is null || !before.IsEquivalentTo(_view.Find(report.Node)!) || _now - before.ReceivedAt >= Timing.Suspect);
+    }
+
+    private void QueueStatuses(NodeReport report, List<StatusRecord> news)
+    {
+        _pendingStatuses.Put(report.Node, news);
+
+        // These statuses request a restart or another port, change which instance may take over, or finish a scheduled run. Plan
+        // again as soon as they are recorded.
+        _waits |= news.Any(status => ReportReader.NoteOf(status) is StatusReason.RestartAwaited or StatusReason.PortTaken
+            || _state.Running.Assignments.Find(InstanceId.FromNumber(status.Component, status.Ordinal)) is { Role: InstanceRole.Follower } or { Spec.Schedule: not null });
+        ProposeStatuses();
+    }
+
+    /// <summary>
+    /// Starts a round in which a quorum confirms leadership. Only one round runs at a time, and it covers only the reports that
+    /// arrived before it started.
+    /// </summary>
+    private void StartRound(bool isNeeded)
+    {
+        if (_round is not null || !(isNeeded || _waiting.Count > 0))
+        {
+            return;
+        }
+
+        foreach (var (node, waiting) in _waiting.Where(item => !item.Value.Report.Stopping || HasGrace(item.Key)).ToList())
+        {
+            _waiting.Remove(node);
+            _inRound[node] = waiting;
+        }
+
+        _round = (++_lastRound, _now);
+        _effects.Add(new LeaderEffect.Confirm(_lastRound));
+    }
+
+    private void OnConfirmed(LeaderEvent.Confirmed confirmed)
+    {
+        if (_round is not { } round || round.Number != confirmed.Round)
+        {
+            return;
+        }
+
+        _round = null;
+        var reports = _inRound.Values.ToList();
+        _inRound.Clear();
+        if (!confirmed.Leads)
+        {
+            reports.ForEach(item => _effects.Add(new LeaderEffect.Refuse(item.Ticket, "a quorum did not confirm that this node is the leader")));
+            return;
+        }
+
+        OnChanged(confirmed.State, confirmed.Applied);
+        _freshAsOf = round.BeganAt;
+        reports.ForEach(Answer);
+        StartRound(isNeeded: false);
+    }
+
+    private void Answer(PendingReport waiting)
+    {
+        var grace = waiting.Report.Stopping ? TimeSpan.FromMilliseconds(_state.Running.Graces.GetValueOrDefault(waiting.Report.Node)) : TimeSpan.Zero;
+        if (grace > TimeSpan.Zero)
+        {
+            _graces[waiting.Report.Node] = (_now, _applied.Value);
+        }
+
+        var ttl = Timing.LeaseTtl + grace;
+        var reply = Reply(waiting.Report.Node);
+        foreach (var claim in waiting.Report.Claims.Where(claim => IsValid(claim, waiting.Report.Node)))
+        {
+            _leases = _leases.Grant(claim, waiting.Report, waiting.ReceivedAt, ttl);
+            reply.Leases.Add(new LeaseGrant { Component = claim.Instance.Component, Ordinal = claim.Instance.Number, Generation = claim.Generation, TtlMs = (long)ttl.TotalMilliseconds });
+        }
+
+        _effects.Add(new LeaderEffect.Reply(waiting.Ticket, reply));
+    }
+
+    /// <summary>Returns true if the claimed instance is assigned to the node and no pending decision may take it away.</summary>
+    private bool IsValid(Claim claim, NodeId node) =>
+        _state.Running.Assignments.Find(claim.Instance) is { IsLeased: true } assignment
+        && assignment.Node == node && assignment.Generation == claim.Generation && !_undecided.Contains(claim.Instance);
+
+    private AgentReportReply Reply(NodeId node) => new()
+    {
+        HomesMark = _view.Find(node) is { Homes: { IsKnown: true } homes } ? homes.Hash : 0,
+        IntervalMs = (int)Timing.ReportInterval.TotalMilliseconds,
+        Epoch = _epoch.Value,
+        Applied = _applied.Value,
+    };
+
+    private void RejectOlderReport(Dictionary<NodeId, PendingReport> reports, NodeId node)
+    {
+        if (reports.Remove(node, out var older))
+        {
+            _effects.Add(new LeaderEffect.Refuse(older.Ticket, "a newer report from the node replaced this one"));
+        }
+    }
+
+    private void ResetPendingWork(string reason)
+    {
+        foreach (var waiting in _waiting.Values.Concat(_inRound.Values))
+        {
+            _effects.Add(new LeaderEffect.Refuse(waiting.Ticket, reason));
+        }
+
+        _waiting.Clear();
+        _inRound.Clear();
+        _pendingStatuses.Clear();
+        _verdicts.Clear();
+        _steps.Clear();
+        _jobs.Clear();
+        _statusProposal = null;
+        _graces.Clear();
+        _graceProposals.Clear();
+        _round = null;
+    }
+}

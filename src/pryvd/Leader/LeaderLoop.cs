@@ -1,0 +1,357 @@
+using System.Collections.Immutable;
+using Pryv.Consensus;
+using Pryv.Consensus.Core;
+using Pryv.Internal.V1;
+using Pryvd.Health;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Planning;
+
+namespace Pryvd.Leader;
+
+/// <summary>
+/// The leader's logic for components and nodes. It takes reports and produces health verdicts, leases, plans, proposals and
+/// replies. It is single-threaded and has no I/O or clock, so the simulator can run it unchanged.
+/// </summary>
+/// <param name="self">The local node.</param>
+public sealed partial class LeaderLoop(NodeId self)
+{
+    /// <summary>A plan with more decisions is split into several independent commands, which are proposed together.</summary>
+    private const int MaxDecisionsPerCommand = 1_000;
+
+    /// <summary>
+    /// Enough commands to place the maximum number of instances of a cluster. The rest of a larger plan is left to the next plan.
+    /// </summary>
+    private const int MaxCommandsPerPlan = 20;
+
+    /// <summary>
+    /// Maximum time between plans while something is waiting, even if nothing seems to have changed, so that the free resources
+    /// of nodes are checked again. It also applies after an instance loses its data or enters a crash loop, because another copy
+    /// may take over.
+    /// </summary>
+    private static readonly TimeSpan BusyPlanInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>Maximum time between plans while nothing is waiting.</summary>
+    private static readonly TimeSpan IdlePlanInterval = TimeSpan.FromSeconds(30);
+
+    /// <summary>How often expired leases are removed from the lease table.</summary>
+    private static readonly TimeSpan PruneInterval = TimeSpan.FromSeconds(1);
+
+    private readonly List<LeaderEffect> _effects = [];
+
+    /// <summary>Instances that a pending decision may take from their nodes. No lease is granted for them.</summary>
+    private readonly HashSet<InstanceId> _undecided = [];
+    private ClusterState _state = ClusterState.Empty;
+    private LogIndex _applied = LogIndex.Zero;
+    private Epoch _epoch;
+    private ClusterView _view = ClusterView.Create(TimeSpan.Zero);
+    private LeaseTable _leases = LeaseTable.Create(TimeSpan.Zero);
+    private TimeSpan _now;
+    private TimeSpan _freshAsOf;
+    private TimeSpan _plannedAt;
+
+    /// <summary>The cluster time of the latest command, and the local time at which it was applied.</summary>
+    private (long Ms, TimeSpan At) _time;
+    private long _lastProposal;
+    private readonly HashSet<long> _deciding = [];
+    private LogIndex? _decidedAt;
+    private bool _isOutcomeUnknown;
+    private bool _mayStillApply;
+    private bool _isDirty;
+    private ImmutableSortedDictionary<InstanceId, InstanceStatus> _checkedStatuses = ComponentTables.Empty.Statuses;
+    private bool _waits;
+    private bool _waitsForTime;
+
+    /// <summary>Cluster time at which the next scheduled run is due.</summary>
+    private long? _dueMs;
+    private TimeSpan _prunedAt;
+    private string? _paused;
+    private string _lastPlanErrors = "";
+
+    /// <summary>
+    /// Looks up the instance of a user by component and key. There may be a million users, so they are not in the in-memory
+    /// state.
+    /// </summary>
+    public Func<string, string, InstanceId?> HomeOf { get; init; } = (_, _) => null;
+
+    public bool Leads { get; private set; }
+
+    /// <summary>The current input of the planner, or null if this node is not the leader.</summary>
+    public PlanInput? Input => Leads ? new() { State = _state, View = _view, Leases = _leases, Now = _now, FreshAsOf = _freshAsOf, TimeMs = TimeMs } : null;
+
+    /// <summary>The reason why node failure detection is paused, or null if it is running.</summary>
+    public string? Paused => _paused;
+
+    /// <summary>Number of plans computed so far.</summary>
+    public long Plans { get; private set; }
+
+    /// <summary>
+    /// Current cluster time: the time of the latest command plus the monotonic time since. The wall clock is not used, because it
+    /// may be wrong.
+    /// </summary>
+    private long TimeMs => _time.Ms + (long)(_now - _time.At).TotalMilliseconds;
+
+    private HealthTiming Timing => HealthTiming.From(_state);
+
+    /// <summary>Processes one event and returns the effects to carry out.</summary>
+    /// <param name="loopEvent">The event to process.</param>
+    /// <param name="now">Monotonic time, never less than in the previous call.</param>
+    public IReadOnlyList<LeaderEffect> Step(LeaderEvent loopEvent, TimeSpan now)
+    {
+        _effects.Clear();
+        DetectStall(now);
+        Dispatch(loopEvent);
+        if (Leads && loopEvent is LeaderEvent.Reported or LeaderEvent.Answered)
+        {
+            // Advance jobs now, because an instance may be paused until its job continues.
+            DriveJobs();
+        }
+
+        return [.. _effects];
+    }
+
+    private void Dispatch(LeaderEvent loopEvent)
+    {
+        switch (loopEvent)
+        {
+            case LeaderEvent.LeadershipGained led: OnLeadershipGained(led); break;
+            case LeaderEvent.LeadershipLost: OnLeadershipLost(); break;
+            case LeaderEvent.Reported reported: OnReported(reported); break;
+            case var _ when !Leads: break;
+            case LeaderEvent.Changed changed: OnChanged(changed.State, changed.Applied); break;
+            case LeaderEvent.Confirmed confirmed: OnConfirmed(confirmed); break;
+            case LeaderEvent.Answered answered: OnAnswered(answered); break;
+            default: OnTick(); break;
+        }
+    }
+
+    /// <summary>A stalled leader could not receive reports, so the stall does not count toward any node's timeout (H6).</summary>
+    private void DetectStall(TimeSpan now)
+    {
+        if (Leads && now - _now >= Timing.Suspect)
+        {
+            Log(warning: true, $"this leader was stalled for {(now - _now).TotalSeconds:F1} s; that time does not count toward any node's timeout");
+            _view = _view.ExcludePause(now - _now);
+        }
+
+        _now = now;
+    }
+
+    private void OnLeadershipGained(LeaderEvent.LeadershipGained led)
+    {
+        (Leads, _state, _applied, _epoch) = (true, led.State, led.Applied, led.Epoch);
+        (_view, _leases) = (ClusterView.Create(_now), LeaseTable.Create(_now));
+        (_freshAsOf, _plannedAt, _prunedAt, _isDirty, _waits, _paused) = (_now, _now, _now, true, true, null);
+        (_decidedAt, _isOutcomeUnknown, _mayStillApply, _time) = (null, false, false, (led.TimeMs, _now));
+        _deciding.Clear();
+        _undecided.Clear();
+        ResetPendingWork("this node has just become the leader");
+        (_previousDeadTimeout, _settleProposal, _handOvers) = (null, null, 0);
+        TrackGraces();
+        TrackPreviousDeadTimeout();
+        AwaitReports();
+    }
+
+    private void OnLeadershipLost()
+    {
+        Leads = false;
+        ResetPendingWork("this node is no longer the leader");
+    }
+
+    private void OnChanged(ClusterState state, LogIndex applied)
+    {
+        if (applied < _applied)
+        {
+            return;
+        }
+
+        _isDirty |= AffectsPlan(_state, state);
+        var areNodesNew = !ReferenceEquals(_state.Nodes, state.Nodes);
+        (_state, _applied, _time) = (state, applied, state.TimeMs == _state.TimeMs ? _time : (state.TimeMs, _now));
+        TrackGraces();
+        TrackPreviousDeadTimeout();
+        if (areNodesNew)
+        {
+            AwaitReports();
+        }
+
+        SettleDecide();
+    }
+
+    /// <summary>
+    /// A change of instance statuses triggers a new plan only while something is waiting. Other changes to nodes, settings or
+    /// assignments always do.
+    /// </summary>
+    private bool AffectsPlan(ClusterState before, ClusterState now) =>
+        !ReferenceEquals(before.Nodes, now.Nodes) || !ReferenceEquals(before.Settings, now.Settings)
+        || (!ReferenceEquals(before.Running, now.Running) && (_waits || !before.Running.HasSameDesiredState(now.Running)));
+
+    /// <summary>
+    /// Returns true if an instance has lost its data or entered a crash loop since the last plan, so that another copy may have
+    /// to take over.
+    /// </summary>
+    private bool HasNewFailure()
+    {
+        var now = _state.Running.Statuses;
+        if (!ReferenceEquals(_checkedStatuses, now) && now.Values.Any(status => status.State is InstanceState.DataLost or InstanceState.CrashLoop && _checkedStatuses.GetValueOrDefault(status.Instance)?.State != status.State))
+        {
+            return true;
+        }
+
+        _checkedStatuses = now;
+        return false;
+    }
+
+    private void OnTick()
+    {
+        JudgeNodes();
+        EndGraces();
+        RequestGraces();
+        SettleDeadTimeout();
+        ProposeStatuses();
+        PruneLeases();
+        DriveJobs();
+        if (MayDecide() && (_isDirty || _waitsForTime || TimeMs >= _dueMs || _now - _plannedAt >= (_waits || HasNewFailure() ? BusyPlanInterval : IdlePlanInterval)))
+        {
+            Decide();
+        }
+
+        StartRound(isNeeded: _waitsForTime || _jobWaitsForLease || _leases.Count > 0 || _previousDeadTimeout is not null);
+    }
+
+    /// <summary>
+    /// Planning waits for pending verdicts, so that nodes that became unresponsive together are handled in one plan.
+    /// </summary>
+    private bool MayDecide() => _decidedAt is null && _deciding.Count == 0 && _verdicts.Count == 0 && HaveAllNodesReported();
+
+    private void PruneLeases()
+    {
+        if (_now - _prunedAt >= PruneInterval)
+        {
+            (_leases, _prunedAt) = (_leases.Prune(_freshAsOf), _now);
+        }
+    }
+
+    /// <summary>
+    /// A new leader waits for every node's first report, for at most two report intervals. Otherwise the first node to report
+    /// would get all instances. Dead nodes are waited for too, because a site that boots after a shutdown has many of them.
+    /// </summary>
+    private bool HaveAllNodesReported() =>
+        _now - _leases.LedSince >= 2 * Timing.ReportInterval || FailureDetector.Watched(_state).All(node => _view.Find(node.Id) is not null);
+
+    private void Decide()
+    {
+        var input = Input!;
+        (_isDirty, _checkedStatuses, _plannedAt, _waits, _waitsForTime, _dueMs) = (false, _state.Running.Statuses, _now, true, false, null);
+        Plan? result = null;
+        TryDo("planning where instances run", () => result = Planner.Plan(input));
+        if (result is not { } plan)
+        {
+            return;
+        }
+
+        Plans++;
+        (_waits, _waitsForTime, _dueMs) = (plan.IsWatching || plan.Waits.Any(wait => wait.Bucket is not (Bucket.WaitForHome or Bucket.Lost)), plan.ByTime, plan.DueMs);
+        if (plan.IsEmpty)
+        {
+            return;
+        }
+
+        if (IsInvalidPlan(input, plan))
+        {
+            _waits = true;
+            return;
+        }
+
+        foreach (var decisions in plan.Decisions.Chunk(MaxDecisionsPerCommand).Take(MaxCommandsPerPlan))
+        {
+            _undecided.UnionWith(decisions.Where(decision => decision.Action is DecisionAction.Place or DecisionAction.Remove).Select(decision => decision.Instance));
+            _undecided.UnionWith(decisions.Where(decision => decision.Action == DecisionAction.Promote).Select(decision => decision.Primary?.Instance).OfType<InstanceId>());
+            _deciding.Add(Propose("plan", envelope => envelope.Decide = new Decide { Decisions = { decisions.Select(DecisionMessages.ToProto) } }));
+        }
+
+        if (plan.Steps.Count > 0)
+        {
+            _deciding.Add(Propose("update", envelope => envelope.Decide = new Decide { Steps = { plan.Steps.Take(MaxDecisionsPerCommand).Select(DecisionMessages.ToProto) } }));
+        }
+    }
+
+    /// <summary>
+    /// Runs work that depends on user input and reports any exception as a fault, so that the input cannot crash this leader and
+    /// then each of its successors.
+    /// </summary>
+    private void TryDo(string work, Action action)
+    {
+        try
+        {
+            action();
+        }
+        catch (Exception failure) when (failure is not InvariantException)
+        {
+            _effects.Add(new LeaderEffect.Fault(work, failure));
+        }
+    }
+
+    private bool IsInvalidPlan(PlanInput input, Plan plan)
+    {
+        var errors = PlanValidator.Validate(input, plan);
+        var text = string.Join("; ", errors.Take(10));
+        if (text.Length > 0 && text != _lastPlanErrors)
+        {
+            Log(warning: true, $"a plan failed validation and was discarded; this is a bug in the planner: {text}");
+        }
+
+        _lastPlanErrors = text;
+        return errors.Count > 0;
+    }
+
+    private void OnAnswered(LeaderEvent.Answered answered)
+    {
+        if (_deciding.Remove(answered.Proposal))
+        {
+            var index = answered.Outcome == ProposalOutcome.Applied ? answered.Index : LogIndex.Zero;
+            _decidedAt = _decidedAt is { } last && last > index ? last : index;
+            _isOutcomeUnknown |= answered.Outcome == ProposalOutcome.Unknown;
+            SettleDecide();
+        }
+
+        _verdicts.Remove(answered.Proposal);
+        _steps.Remove(answered.Proposal);
+        OnStatusProposalAnswered(answered.Proposal);
+        _graceProposals.Remove(answered.Proposal);
+        _settleProposal = _settleProposal == answered.Proposal ? null : _settleProposal;
+        if (answered.Message.Length > 0)
+        {
+            Log(warning: false, $"a proposal was rejected: {answered.Message}");
+        }
+    }
+
+    /// <summary>
+    /// Decisions are pending until all their outcomes are in the state. A decision with an unknown outcome may still be applied,
+    /// so its instances stay undecided until a decision later in the log has been applied.
+    /// </summary>
+    private void SettleDecide()
+    {
+        if (_decidedAt is not { } index || _applied < index || _deciding.Count > 0)
+        {
+            return;
+        }
+
+        _mayStillApply = _isOutcomeUnknown || (_mayStillApply && index == LogIndex.Zero);
+        (_decidedAt, _isDirty, _isOutcomeUnknown) = (null, true, false);
+        if (!_mayStillApply)
+        {
+            _undecided.Clear();
+        }
+    }
+
+    private long Propose(string cause, Action<CommandEnvelope> fill)
+    {
+        var envelope = new CommandEnvelope { Cause = cause };
+        fill(envelope);
+        _effects.Add(new LeaderEffect.Propose(++_lastProposal, envelope));
+        return _lastProposal;
+    }
+
+    private void Log(bool warning, FormattableString message) => _effects.Add(new LeaderEffect.Log(warning, FormattableString.Invariant(message)));
+}

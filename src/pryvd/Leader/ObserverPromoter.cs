@@ -1,0 +1,80 @@
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Pryv.Consensus.Membership;
+using Pryv.Internal.V1;
+using Pryvd.Model;
+using Pryvd.Sessions;
+
+namespace Pryvd.Leader;
+
+/// <summary>
+/// The leader's side of promotion. While fewer members respond than are configured, it asks eligible observers, one at a time, to
+/// become candidates.
+/// </summary>
+internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop leaderLoop)
+{
+    /// <summary>Matches the time after which autopilot considers a voter dead.</summary>
+    private const int DeadTicks = 1000;
+
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Cooldown = TimeSpan.FromSeconds(15);
+
+    private long _requestedAt;
+
+    public async Task RunAsync(ClusterState state)
+    {
+        var clock = session.Context.Clock;
+        if (_requestedAt != 0 && clock.GetElapsedTime(_requestedAt) < Cooldown)
+        {
+            return;
+        }
+
+        if (Choose(state) is { } node)
+        {
+            _requestedAt = clock.GetTimestamp();
+            await RequestPromotionAsync(node);
+        }
+    }
+
+    /// <summary>
+    /// Picks the observer from the datacenter with the fewest members, because autopilot spreads voters over datacenters. Ties
+    /// are broken by node id.
+    /// </summary>
+    private Node? Choose(ClusterState state)
+    {
+        var members = session.Configuration.Members.Values.ToList();
+        var interrupted = state.Nodes.Active.FirstOrDefault(n => members.Any(m => m.Id == n.Member && !IsResponsive(m.Id)) && IsEligible(n));
+        if (interrupted is not null || members.Count(m => m.Wanted != WantedRole.Observer && IsResponsive(m.Id)) >= state.Settings.Members || members.Count >= Configuration.MaxMembers)
+        {
+            // A node that is configured as a member but still runs as an observer was interrupted during its promotion.
+            return interrupted;
+        }
+
+        var inZone = members.GroupBy(m => state.Nodes.Find(new NodeId(m.Node))?.Datacenter ?? "").ToDictionary(g => g.Key, g => g.Count(), StringComparer.Ordinal);
+        return state.Nodes.Active
+            .Where(n => n.Member.IsNone && n.State == NodeState.Ready && IsEligible(n))
+            .OrderBy(n => inZone.GetValueOrDefault(n.Datacenter))
+            .ThenBy(n => n.Id.Value, StringComparer.Ordinal)
+            .FirstOrDefault();
+    }
+
+    private bool IsEligible(Node node) => node.Role != NodeRole.Observer && node.Has(Duty.Manager) && leaderLoop.HasCaughtUp(node.Id);
+
+    private bool IsResponsive(Pryv.Consensus.MemberId member) =>
+        member == session.LogIdentity.Member
+        || session.Runner.Status.Members.FirstOrDefault(m => m.Id == member) is { SilentTicks: < DeadTicks };
+
+    private async Task RequestPromotionAsync(Node node)
+    {
+        try
+        {
+            await session.Channels.Client(node.Id.Value, node.Address)
+                .BecomeCandidateAsync(new BecomeCandidateRequest(), deadline: DateTime.UtcNow + RequestTimeout).ResponseAsync;
+            session.Context.Logger.LogInformation("Observer {Node} was asked to become a candidate", node.Name);
+        }
+        catch (RpcException failure)
+        {
+            session.Context.Logger.LogInformation("Observer {Node} cannot become a candidate now: {Reason}", node.Name, failure.Status.Detail);
+        }
+    }
+}

@@ -1,0 +1,48 @@
+using System.Diagnostics;
+using Pryvd.Model;
+using Pryvd.Model.Jobs;
+using Pryvd.Operations;
+
+namespace Pryvd.Leader;
+
+/// <summary>
+/// Tracks which nodes have been short of resources for long enough, and whether a rebalancing move may start now (S3).
+/// </summary>
+/// <param name="minDuration">How long a node must be short of resources, so that a brief peak moves nothing.</param>
+internal sealed class PressureTracker(TimeSpan minDuration)
+{
+    /// <summary>Prefix of the cause of every rebalancing job.</summary>
+    public const string Cause = "relief: ";
+
+    private const long HourMs = 3_600_000;
+
+    private readonly Dictionary<NodeId, long> _since = [];
+
+    /// <summary>Records which nodes are under pressure.</summary>
+    /// <param name="overloaded">All nodes that are currently short of resources.</param>
+    public void Update(IReadOnlyCollection<NodeId> overloaded)
+    {
+        foreach (var node in _since.Keys.Except(overloaded).ToList())
+        {
+            _since.Remove(node);
+        }
+
+        foreach (var node in overloaded)
+        {
+            _since.TryAdd(node, Stopwatch.GetTimestamp());
+        }
+    }
+
+    public bool IsSustained(NodeId node) => _since.TryGetValue(node, out var since) && Stopwatch.GetElapsedTime(since) >= minDuration;
+
+    /// <summary>
+    /// Returns true if no rebalancing move is in progress. A user move counts as finished once the user is at the new home.
+    /// </summary>
+    public static bool HasNoActiveMove(ClusterState state) =>
+        !Moves(state).Any(job => job.IsOpen && (UserMoveJob.Read(job) is null || job.Step != UserMoveJob.RetentionStep));
+
+    /// <summary>Counts the replicated jobs, so that the hourly limit survives a change of leader.</summary>
+    public static int CountMovesInLastHour(ClusterState state, string kind) => Moves(state).Count(job => job.Kind == kind && state.PastMs(job.StartedMs) > state.TimeMs - HourMs);
+
+    private static IEnumerable<Job> Moves(ClusterState state) => state.Jobs.Values.Where(job => job.Cause.StartsWith(Cause, StringComparison.Ordinal));
+}

@@ -1,0 +1,27 @@
+using System.Security.Cryptography;
+using Pryvd.Sessions;
+
+namespace Pryvd.Membership;
+
+/// <summary>Remembers a clone of this machine that recently asked whether the node is running (M14).</summary>
+public sealed class CloneDetector(TimeProvider clock)
+{
+    private volatile Probe? _last;
+
+    /// <summary>A random id that is new for each start of this daemon.</summary>
+    public string RunId { get; } = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
+
+    /// <summary>The clone's address, or null if no clone has asked recently.</summary>
+    public string? Address => _last is { } last && clock.GetElapsedTime(last.At) < 4 * StartCheck.ReminderInterval ? last.Address : null;
+
+    /// <summary>Records a query from a clone.</summary>
+    /// <returns>True if the clone is newly detected or has a new address.</returns>
+    public bool RecordProbe(string address)
+    {
+        var before = Address;
+        _last = new Probe(address, clock.GetTimestamp());
+        return before != address;
+    }
+
+    private sealed record Probe(string Address, long At);
+}

@@ -1,0 +1,88 @@
+using Pryv.Consensus;
+using Pryv.Consensus.Membership;
+using Pryvd.Model;
+using Pryvd.Sessions;
+
+namespace Pryvd.Membership;
+
+/// <summary>
+/// Ensures that a node identity runs on only one machine (M14). A clone is rejected at startup (<see cref="StartCheck"/>). If the
+/// two machines could not reach each other then, the one that the cluster does not know stops as soon as they can.
+/// </summary>
+internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
+{
+    private long _checkedAt = host.Clock.GetTimestamp();
+
+    /// <summary>
+    /// Returns true if this node runs only on this machine. Peers are queried only if the cluster has another address for the
+    /// node or the leader is not in contact.
+    /// </summary>
+    public async Task<bool> IsOnlyCopyAsync()
+    {
+        var self = session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId));
+        var isRecentlyConfirmed = session.LeaderSilence < StartCheck.ReminderInterval || host.Clock.GetElapsedTime(_checkedAt) < StartCheck.ReminderInterval;
+        if (isRecentlyConfirmed && (self is null || self.Address == host.Address))
+        {
+            return true;
+        }
+
+        _checkedAt = host.Clock.GetTimestamp();
+        try
+        {
+            var known = self is null ? session.Configuration.All : session.Configuration.All.Where(member => member.Node != session.NodeId).Append(new Member(MemberId.None, session.NodeId, self.Address, MemberRole.Learner));
+            var own = (session as MemberSession)?.LogIdentity ?? InitialNodeData.IdentityOf(session.ClusterId, MemberId.None, session.Epoch);
+            await StartCheck.RunAsync(own, known, session.Context, CancellationToken.None);
+            return true;
+        }
+        catch (SessionException error)
+        {
+            if (error.RunsAt is not null)
+            {
+                // Stop the local instances, because they also run on the other machine.
+                await host.RetireAsync(session, error.Message);
+                HandleStartFailure(error, host, session.Context);
+                await host.Workloads.StopAllRunsAsync();
+            }
+
+            return false;
+        }
+    }
+
+    /// <summary>
+    /// Handles a session that may not run. A node with an outdated disk rejoins without its data. A clone keeps announcing itself
+    /// for as long as it is rejected. A temporary error is retried.
+    /// </summary>
+    public static void HandleStartFailure(SessionException error, NodeHost host, SessionContext context)
+    {
+        if (error.DiskMs is { } diskMs)
+        {
+            host.StartRejoin(error.Message, diskMs);
+        }
+        else if (error.RunsAt is { } otherLocation)
+        {
+            _ = StartCheck.RemindAsync(context, otherLocation, () => host.Phase == NodePhase.Stopped, host.Stopping);
+        }
+        else if (error.IsTemporary)
+        {
+            _ = RetryStartAsync(host, host.Stopping);
+        }
+    }
+
+    private static async Task RetryStartAsync(NodeHost host, CancellationToken stopping)
+    {
+        await Task.WhenAny(Task.Delay(StartCheck.ReminderInterval, stopping));
+        if (host.Phase != NodePhase.Stopped || stopping.IsCancellationRequested)
+        {
+            return;
+        }
+
+        try
+        {
+            await host.StartAsync();
+        }
+        catch (Exception failure)
+        {
+            host.Fail(failure);
+        }
+    }
+}

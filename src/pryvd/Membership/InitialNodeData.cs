@@ -1,0 +1,35 @@
+using Pryv.Consensus;
+using Pryv.Consensus.Log;
+using Pryvd.Identity;
+using Pryvd.Sessions;
+using Pryvd.Sessions.Pulling;
+
+namespace Pryvd.Membership;
+
+/// <summary>
+/// Creates the initial data of an admitted node: an empty log for a member, or a marker file for an observer. Everything else is
+/// replicated from peers.
+/// </summary>
+internal static class InitialNodeData
+{
+    /// <summary>Creates the log or the observer marker.</summary>
+    /// <param name="folder">The node's data folder.</param>
+    /// <param name="clusterId">Id of the cluster.</param>
+    /// <param name="member">The node's new member id, or empty for an observer.</param>
+    /// <param name="epoch">The cluster's epoch.</param>
+    public static void Create(DataFolder folder, string clusterId, string member, Epoch epoch)
+    {
+        if (member.Length == 0)
+        {
+            ObserverMarker.Write(folder, epoch);
+            return;
+        }
+
+        var id = MemberId.TryParse(member, out var parsed)
+            ? parsed
+            : throw new IdentityException($"The cluster assigned the invalid member id '{member}'.");
+        DurableLog.Create(new LibcDisk(folder.LogPath), IdentityOf(clusterId, id, epoch), LogBase.Empty, default, LogOptions.Default).Dispose();
+    }
+
+    public static LogIdentity IdentityOf(string clusterId, MemberId member, Epoch epoch) => new(Guid.ParseExact(clusterId, "N"), member, epoch);
+}

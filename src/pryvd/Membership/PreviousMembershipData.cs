@@ -1,0 +1,51 @@
+using Pryvd.Hosting;
+using Pryvd.Sessions;
+using System.Globalization;
+
+namespace Pryvd.Membership;
+
+/// <summary>The log and state of a previous membership. They are moved aside, and deleted only on request.</summary>
+internal static class PreviousMembershipData
+{
+    /// <summary>Moves the existing files into a new folder. Returns its path, or null if there was nothing to move.</summary>
+    public static string? MoveAside(DataFolder folder, string reason, DateTimeOffset now)
+    {
+        if (!Directory.Exists(folder.Path))
+        {
+            return null;
+        }
+
+        var found = Find(folder).ToList();
+        if (found.Count == 0)
+        {
+            return null;
+        }
+
+        var target = Path.Combine(folder.Path, string.Create(CultureInfo.InvariantCulture, $"{reason}-{now.UtcDateTime:yyyyMMdd-HHmmss-fff}"));
+        DurableFile.CreateFolder(target);
+        foreach (var item in found)
+        {
+            Move(item, Path.Combine(target, Path.GetFileName(item)));
+        }
+
+        return target;
+    }
+
+    private static void Move(string item, string target)
+    {
+        try
+        {
+            Directory.Move(item, target);
+        }
+        catch (DirectoryNotFoundException) when (!Path.Exists(item))
+        {
+            // SQLite deletes its auxiliary files when the last reader closes the database.
+        }
+    }
+
+    private static IEnumerable<string> Find(DataFolder folder)
+    {
+        var files = Directory.GetFiles(folder.Path, "state-*").Append(Path.Combine(folder.Path, "CURRENT")).Concat(Directory.GetFiles(folder.Path, $"{Path.GetFileName(folder.LocalPath)}*")).Append(folder.ObserverPath).Append(folder.RemovedPath).Append($"{folder.RemovedPath}-hours").Where(File.Exists);
+        return Directory.Exists(folder.LogPath) ? files.Append(folder.LogPath) : files;
+    }
+}

@@ -1,0 +1,37 @@
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Pryv.Internal.V1;
+using Pryvd.Hosting;
+using Pryvd.Peers;
+using Pryvd.Sessions;
+
+namespace Pryvd.Membership;
+
+/// <summary>
+/// While no leader is in contact, asks the peers in the configuration file for their node ids. If all addresses of a cluster
+/// change at once, these host names let the nodes find each other again.
+/// </summary>
+internal sealed class SeedPeerProber(NodeHost host, ClusterSession session)
+{
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
+
+    public PeriodicTask Periodic => new("the search for peers", ProbeInterval, _ => AskPeersWithoutLeaderAsync()) { DelaysFirstRun = true };
+
+    private Task AskPeersWithoutLeaderAsync() =>
+        session.LeaderSilence < ProbeInterval ? Task.CompletedTask : Task.WhenAll(host.Options.Peers.Select(peer => ProbeAsync($"{peer}")));
+
+    private async Task ProbeAsync(string address)
+    {
+        try
+        {
+            var answer = await session.Channels.Client("", address)
+                .HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + RequestTimeout).ResponseAsync;
+            session.RecordPeerAddress(answer.NodeId, address);
+        }
+        catch (RpcException failure)
+        {
+            host.Logger.LogDebug("No peer answers at {Address}: {Reason}", address, failure.Status.Detail);
+        }
+    }
+}

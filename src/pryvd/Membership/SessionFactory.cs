@@ -1,0 +1,31 @@
+using Pryv.Consensus.Log;
+using Pryvd.Hosting;
+using Pryvd.Sessions;
+using Pryvd.Sessions.Pulling;
+
+namespace Pryvd.Membership;
+
+/// <summary>Opens a member or observer session, depending on the data folder, and connects its events to the host.</summary>
+internal static class SessionFactory
+{
+    /// <summary>
+    /// A node with a log is a member. If an observer marker exists too, a promotion was interrupted before its last step.
+    /// </summary>
+    /// <exception cref="SessionException">The node cannot run with the existing data.</exception>
+    public static async Task<ClusterSession> OpenAsync(NodeHost host, SessionContext context, CancellationToken stop)
+    {
+        if (DurableLog.Exists(new LibcDisk(context.Folder.LogPath)))
+        {
+            DurableFile.Delete(context.Folder.ObserverPath);
+            var member = await MemberSession.StartAsync(context, stop);
+            member.CeasedToVote += () => host.IdentityFolder.KeyStore.Drop();
+            member.Transport.NewerEpoch += epoch => _ = host.RetireAsync(member, StartCheck.OldEpochMessage(member.Epoch, epoch, context));
+            return member;
+        }
+
+        var marker = ObserverMarker.Read(context.Folder) ?? throw new SessionException($"{context.Folder.ObserverPath} does not exist.");
+        var observer = await ObserverSession.StartAsync(context, marker, stop);
+        observer.Outdated += epoch => _ = Task.Run(() => host.ResetForNewEpochAsync(observer, epoch));
+        return observer;
+    }
+}

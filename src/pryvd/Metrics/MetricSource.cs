@@ -1,0 +1,17 @@
+using Pryvd.Agent.Facts;
+using Pryvd.Membership;
+using Pryvd.Metrics.Statsd;
+using Pryvd.Model;
+using Pryvd.Sessions;
+
+namespace Pryvd.Metrics;
+
+/// <summary>The data sources for one collection of metrics.</summary>
+/// <param name="Session">Null while the node is not in a cluster.</param>
+/// <param name="Counts">The agent's counters.</param>
+/// <param name="Statsd">Metrics that instances sent over StatsD.</param>
+internal sealed record MetricSource(NodeHost Host, ClusterSession? Session, InstanceCounts Counts, StatsdSeries Statsd)
+{
+    /// <summary>All metrics read the same version of the state, so that they are consistent.</summary>
+    public ClusterState State { get; init; } = Session?.Store.Read().State ?? ClusterState.Empty;
+}

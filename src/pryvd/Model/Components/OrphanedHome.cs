@@ -1,0 +1,22 @@
+using Pryv.Consensus;
+using Pryvd.Model.Copies;
+
+namespace Pryvd.Model.Components;
+
+/// <summary>
+/// Data that a removed instance left on a node. If the instance is recreated, it returns to that node, even if the node is
+/// unresponsive at first (invariant 11).
+/// </summary>
+/// <param name="Since">Index of the command that removed the instance.</param>
+/// <param name="Job">See <see cref="Assignment.HomeJob"/>.</param>
+/// <param name="WasPrimary">Whether this was the primary copy, which had all the data.</param>
+/// <param name="From">See <see cref="Assignment.HomeFrom"/>.</param>
+public sealed record OrphanedHome(InstanceId Instance, NodeId Node, LogIndex Since, long Job = 0, bool WasPrimary = false, long From = 0)
+{
+    public RollbackData Rollback { get; init; } = RollbackData.None;
+
+    /// <summary>The node that still has the instance's standby; null for none.</summary>
+    public NodeId? Standby { get; init; }
+
+    public DataHistory History { get; init; } = DataHistory.None;
+}

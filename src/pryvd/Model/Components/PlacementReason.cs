@@ -1,0 +1,27 @@
+namespace Pryvd.Model.Components;
+
+/// <summary>
+/// Explains an instance's placement from the current state. The reason stored with the last decision may be outdated.
+/// </summary>
+public static class PlacementReason
+{
+    public static string Describe(ClusterState state, Assignment assignment)
+    {
+        if (state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: true } component)
+        {
+            return $"component {component.Name} is stopped";
+        }
+
+        // The decision is still being carried out: the instance is being placed or removed. A scheduled instance stays placed
+        // between its runs.
+        if ((!assignment.Wanted && assignment.Spec.Schedule is null) || state.Running.StatusOf(assignment) is null)
+        {
+            return assignment.Reason;
+        }
+
+        var (node, move) = (state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value, state.Jobs.GetValueOrDefault(assignment.HomeJob));
+        return assignment.Spec.KeepsData
+            ? $"node {node} is its home{(assignment.HomeMade ? " and has its data" : "")}{(move is null ? "" : $"; job {move.Id} moved it here ({move.Cause})")}"
+            : $"it was placed on node {node}, and stays there until that node is drained, dies or leaves";
+    }
+}

@@ -1,0 +1,64 @@
+namespace Pryvd.Model.Components;
+
+/// <summary>
+/// Resolves a name such as <c>wiki</c>, <c>wiki/0</c>, <c>wiki/db</c> or <c>wiki/0/db</c> to a single instance or part. Any
+/// unambiguous form is accepted.
+/// </summary>
+/// <param name="Found">The instance or, if it has parts, the part. Null if there is no match or more than one.</param>
+/// <param name="Error">Why the name could not be resolved, with the possible choices.</param>
+public sealed record ProcessSelection(InstanceId? Found, string Error)
+{
+    private const int MaxChoices = 12;
+
+    /// <summary>True if nothing matches the name, false if the name is ambiguous or resolved.</summary>
+    public bool IsUnknown { get; private init; }
+
+    public static ProcessSelection Resolve(ComponentTables running, string text)
+    {
+        var segments = text.Split('/');
+        var (isInstanceId, part) = InstanceId.TryParseWithPart(text, out var id) ? (true, id.Part) : (false, segments.Length == 2 ? segments[1] : "");
+        if (!isInstanceId && segments.Length > 2)
+        {
+            return Unknown($"'{Clip.To(text, Names.MaxName)}' is not a valid instance name; use a form such as wiki, wiki/0, wiki/db or wiki/0/db.");
+        }
+
+        if (!running.Components.ContainsKey(segments[0]))
+        {
+            return Unknown(UnknownComponentMessage(running, segments[0]));
+        }
+
+        var instances = (isInstanceId ? [running.Assignments.Find(id.Parent)] : ServingOf(running, segments[0])).OfType<Assignment>().ToList();
+        if (instances.Count == 0)
+        {
+            return Unknown($"{(isInstanceId ? id.Parent : $"Component {segments[0]}")} is not placed on any node; 'pryvd component explain {segments[0]}' shows why.");
+        }
+
+        var processes = instances.SelectMany(ProcessesOf).ToList();
+        return processes.Where(process => part.Length == 0 || process.Part == part).ToList() switch
+        {
+            [var found] => new ProcessSelection(found, ""),
+            [] => Unknown(processes.TrueForAll(process => process.Part.Length == 0)
+                ? $"{segments[0]} has no parts; omit '/{part}'."
+                : $"{segments[0]} has no part {part}; there are {Choices(processes)}."),
+            var several => new ProcessSelection(null, $"{text} is ambiguous; specify one of {Choices(several)}."),
+        };
+    }
+
+    /// <summary>Returns the ids of the separately running processes: the parts, or the instance itself.</summary>
+    public static IEnumerable<InstanceId> ProcessesOf(Assignment instance) => PartAssignments.For(instance).Select(part => part.Instance);
+
+    /// <summary>Returns the copy that accepts writes for each instance.</summary>
+    private static IEnumerable<Assignment?> ServingOf(ComponentTables running, string component) =>
+        running.Assignments.ForComponent(component).GroupBy(item => item.Instance.First).Select(copies => running.Assignments.ServingOf(copies.Key) ?? copies.First());
+
+    private static string UnknownComponentMessage(ComponentTables running, string name)
+    {
+        var parts = running.Components.Values.Where(item => item.Spec.Parts.Any(part => part.Name == name)).Select(item => $"{item.Name}/{name}").Take(MaxChoices).ToList();
+        return $"There is no component '{Clip.To(name, Names.MaxName)}'; {(parts.Count > 0 ? $"did you mean {string.Join(" or ", parts)}?" : "'pryvd component list' shows the existing ones.")}";
+    }
+
+    private static string Choices(IReadOnlyCollection<InstanceId> processes) =>
+        $"{string.Join(", ", processes.Take(MaxChoices))}{(processes.Count > MaxChoices ? $" and {processes.Count - MaxChoices} more" : "")}";
+
+    private static ProcessSelection Unknown(string error) => new(null, error) { IsUnknown = true };
+}

@@ -1,0 +1,38 @@
+using System.Runtime.CompilerServices;
+
+namespace Pryvd.Model.Components;
+
+/// <summary>
+/// Derives the assignment for the <c>release</c> hook of a new version. The node runs the hook as a run-once part alongside the
+/// running version: a process or container of the new version, with the instance's folders and variables.
+/// </summary>
+public static class ReleaseAssignment
+{
+    // Cached like the assignments of parts, so that a comparison by reference sees no change.
+    private static readonly ConditionalWeakTable<Assignment, Assignment> _cache = [];
+
+    /// <summary>Returns null if no release hook is due.</summary>
+    public static Assignment? For(Assignment assignment) =>
+        assignment.Release > 0 && assignment.Release == assignment.RunVersion && assignment.Spec.Hooks.ContainsKey(HookNames.Release) ? _cache.GetValue(assignment, Create) : null;
+
+    private static Assignment Create(Assignment assignment)
+    {
+        var owner = PartAssignments.ForHook(assignment, HookNames.Release);
+        return owner with
+        {
+            Instance = assignment.Instance with { Part = HookNames.Release },
+            Owner = owner.Instance,
+            Verify = 0,
+            Spec = owner.Spec with
+            {
+                Command = owner.Spec.Hooks[HookNames.Release].Command,
+                Driver = owner.Spec.Image is null ? Driver.Process : owner.Spec.Driver,
+                Limits = owner.Spec.Image is null ? ResourceLimits.None : owner.Spec.Limits,
+                Checks = [RunOnce.Check],
+                Restart = RestartPolicy.Default with { Retries = 0 },
+                Routes = [],
+                Update = null,
+            },
+        };
+    }
+}

@@ -1,0 +1,56 @@
+using System.Globalization;
+
+namespace Pryvd.Model.Components;
+
+/// <summary>The information that a replica needs about its role, taken from one version of the state.</summary>
+/// <param name="Primary">Null if there is currently no primary.</param>
+public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
+{
+    /// <summary>
+    /// Changes exactly when the running process must be notified. Empty if the process should continue unchanged.
+    /// </summary>
+    public string Fingerprint
+    {
+        get
+        {
+            if (Role == InstanceRole.Primary)
+            {
+                return Role.Word();
+            }
+
+            return Primary is null ? "" : $"{Role.Word()} of {Primary.Fingerprint}";
+        }
+    }
+
+    /// <summary>Returns true if the role that was last passed to the process is follower.</summary>
+    public static bool IsFollowing(string? fingerprint) => fingerprint?.StartsWith(InstanceRole.Follower.Word(), StringComparison.Ordinal) == true;
+
+    /// <summary>Returns null for an instance without replicas.</summary>
+    public static RoleInfo? From(ClusterState state, Assignment assignment)
+    {
+        if (assignment.Role == InstanceRole.Alone)
+        {
+            return null;
+        }
+
+        assignment = assignment.Parent ?? assignment;
+
+        // The state may be newer than the assignment, and this copy may already be the primary. A new assignment will follow in
+        // that case.
+        var primary = assignment.Role == InstanceRole.Primary ? assignment : state.Running.Assignments.PrimaryOf(assignment.Instance);
+        var node = primary is null || (primary.Instance == assignment.Instance && assignment.Role == InstanceRole.Follower) ? null : state.Nodes.Find(primary.Node);
+        return new RoleInfo(assignment.Role, node is null ? null : new PrimaryInfo(primary!.Instance, node.Name, node.Host, primary.Ports, primary.Generation, RouteTable.IsServing(state, primary, node)));
+    }
+
+    public bool IsEquivalentTo(RoleInfo? other) => other is not null && Fingerprint == other.Fingerprint && Primary?.IsServing == other.Primary?.IsServing;
+}
+
+/// <summary>Describes the primary, the copy that accepts writes.</summary>
+/// <param name="Node">Name of the primary's node.</param>
+/// <param name="Address">Host of that node, without the port.</param>
+/// <param name="IsServing">Whether the primary is healthy, as far as the cluster knows.</param>
+public sealed record PrimaryInfo(InstanceId Instance, string Node, string Address, IReadOnlyDictionary<string, int> Ports, long Generation, bool IsServing)
+{
+    public string Fingerprint => string.Create(
+        CultureInfo.InvariantCulture, $"{Instance} {Generation} {Address} {string.Join(' ', Ports.OrderBy(port => port.Key, StringComparer.Ordinal).Select(port => $"{port.Key}={port.Value}"))}");
+}

@@ -1,0 +1,60 @@
+namespace Pryvd.Model.Components;
+
+/// <summary>
+/// The reasons in an instance's status on which other code acts. Everything else in the status detail is only for operators.
+/// </summary>
+public enum StatusReason
+{
+    None,
+
+    /// <summary>A run-once instance has exited with code 0. Its state is <see cref="InstanceState.Stopped"/>.</summary>
+    Done,
+
+    /// <summary>
+    /// The checks changed while the instance was running. It counts as healthy until they have a result, but an update waits for
+    /// that result.
+    /// </summary>
+    ChecksAwaited,
+
+    /// <summary>
+    /// Variables or files that the instance reads only at startup have changed. The leader restarts such instances one at a time.
+    /// </summary>
+    RestartAwaited,
+
+    /// <summary>The instance keeps running while the files of its new version are rendered.</summary>
+    FilesAwaited,
+
+    /// <summary>
+    /// The instance keeps running with the previous content of a file, because the new content could not be rendered.
+    /// </summary>
+    FormerFile,
+
+    /// <summary>A template did something that is not allowed, and will fail again regardless of later variable changes.</summary>
+    TemplateRefused,
+
+    /// <summary>The instance's version was verified.</summary>
+    Verified,
+
+    /// <summary>The instance keeps running while the <c>release</c> hook of its new version runs.</summary>
+    Releasing,
+
+    /// <summary>
+    /// The instance keeps running its old version, because the new one is unavailable on its node or the <c>release</c> hook
+    /// failed.
+    /// </summary>
+    GivenUp,
+
+    /// <summary>
+    /// Another process on the machine listens on a port that the cluster assigned. The instance will get another port.
+    /// </summary>
+    PortTaken,
+
+    /// <summary>The instance is healthy, but its configuration is incomplete, so it could not start again after a stop.</summary>
+    CannotRestart,
+
+    /// <summary>The instance deletes the data of removed users before it serves data that was restored from a copy.</summary>
+    DeletingRemovedUsers,
+
+    /// <summary>The instance does not serve, because deleting the data of removed users failed.</summary>
+    RemovedUsersRemain,
+}

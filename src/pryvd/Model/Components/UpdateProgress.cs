@@ -1,0 +1,161 @@
+using System.Globalization;
+using Pryvd.Model.Jobs;
+
+namespace Pryvd.Model.Components;
+
+/// <summary>The phase of an update or restart of a whole component.</summary>
+public enum UpdatePhase
+{
+    /// <summary>There is nothing to report.</summary>
+    None,
+    Updating,
+
+    /// <summary>The instances are restarting one after another.</summary>
+    Restarting,
+
+    /// <summary>The update is waiting for an operator to promote it.</summary>
+    Waiting,
+    Paused,
+    Halted,
+    RollingBack,
+    RolledBack,
+}
+
+/// <summary>
+/// The phase of a component's update or restart, with the reason. It is derived from the replicated state alone, with the
+/// planner's rules, so every node can answer. The command line, the dashboard and the metrics show it.
+/// </summary>
+public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
+{
+    public static readonly UpdateProgress None = new(UpdatePhase.None, "");
+
+    public static UpdateProgress From(ClusterState state, Component component)
+    {
+        if (component.Deleting || component.Stopped)
+        {
+            return None;
+        }
+
+        var running = state.Running;
+        var obstacle = running.Assignments.ForComponent(component.Name).Where(assignment => component.Spec.Has(assignment.Instance))
+            .Select(assignment => DataObstacle(state, component, assignment)).FirstOrDefault(text => text is not null);
+        if (obstacle is not null)
+        {
+            return new UpdateProgress(UpdatePhase.Halted, obstacle);
+        }
+
+        var wanted = running.Assignments.ForComponent(component.Name).Where(assignment => assignment.Wanted && component.Spec.Has(assignment.Instance)).ToList();
+        var updated = wanted.Where(assignment => assignment.RunVersion == component.RunVersion).ToList();
+
+        // Without instances the stage never ends, so it must not count as in progress.
+        var isInProgress = updated.Count < wanted.Count || (component.Update.Stage != UpdateStage.None && running.Assignments.ForComponent(component.Name).Any(assignment => component.Spec.Has(assignment.Instance)));
+        var failed = component.Update.Failed > 0 ? $"version {component.Update.Failed} failed: {component.Update.Reason}" : "";
+
+        // Instances on unresponsive or removed nodes get the new version when they return, and do not block a restart.
+        var onlyAbsentRemain = component.Update.Stage == UpdateStage.None && wanted.TrueForAll(assignment => assignment.RunVersion == component.RunVersion || state.Nodes.Find(assignment.Node) is null or { IsUnresponsive: true } or { IsRemoved: true });
+        if ((!isInProgress || onlyAbsentRemain) && RestartProgress(state, component, wanted) is { } restart)
+        {
+            return restart;
+        }
+
+        if (component.Update.IsPaused)
+        {
+            return new UpdateProgress(UpdatePhase.Paused, $"{CountText(updated, wanted)} the new version; {ResumeHint(component)}");
+        }
+
+        if (!isInProgress)
+        {
+            return failed.Length > 0 ? new UpdateProgress(UpdatePhase.RolledBack, failed) : None;
+        }
+
+        if (HaltReason(running, component, updated) is { } haltReason && !WillRollBack(running, component))
+        {
+            return new UpdateProgress(UpdatePhase.Halted, haltReason);
+        }
+
+        if (failed.Length > 0)
+        {
+            return new UpdateProgress(UpdatePhase.RollingBack, failed);
+        }
+
+        if (IsWaiting(running, component, updated, wanted.Count))
+        {
+            return new UpdateProgress(UpdatePhase.Waiting, $"{updated[0].Instance} is healthy with version {component.Version}; continue with 'pryvd component promote {component.Name}', or roll back with 'pryvd component rollback {component.Name}'");
+        }
+
+        return new UpdateProgress(UpdatePhase.Updating, $"{CountText(updated, wanted)} the new version");
+    }
+
+    /// <summary>Why the data of an instance cannot be copied or rolled back without a person; null if nothing is in the way.</summary>
+    private static string? DataObstacle(ClusterState state, Component component, Assignment assignment)
+    {
+        var data = assignment.Rollback;
+        if (!data.BlocksStart)
+        {
+            return null;
+        }
+
+        var subject = $"instance/{assignment.Instance}";
+        var lastJob = state.Jobs.Values.LastOrDefault(job => job.Subjects.Contains(subject));
+        if (lastJob is { IsOpen: true })
+        {
+            return null;
+        }
+
+        var waive = $"'pryvd component rollback {component.Name} --to {component.Version}'";
+        if (data.ReturnTo > 0)
+        {
+            var isReachable = data.Copy is { } copy && state.Nodes.Find(copy.Node) is { IsRemoved: false, IsUnresponsive: false };
+            var hasFailed = lastJob is { State: JobState.Failed or JobState.Cancelled } && lastJob.Changed > component.Changed;
+            return isReachable && !hasFailed ? null
+                : $"{assignment.Instance} cannot get its data from before the update. "
+                    + $"'pryvd backup restore {assignment.Instance}' uses a backup instead, and {waive} continues with the newer data";
+        }
+
+        // During a trial, the deadline ends the wait with a rollback.
+        var isLate = state.TimeMs - state.PastMs(assignment.VersionAssignedMs) > component.Spec.EffectiveUpdatePolicy.DeadlineMs;
+        var isAlone = !state.Nodes.Active.Any(node => node.Id != assignment.Node && !node.IsUnresponsive && node.Role != NodeRole.Witness);
+        return assignment.SpecVersion == component.Version && !WillRollBack(state.Running, component) && (isLate || isAlone)
+            ? $"{assignment.Instance} is stopped because no other node has copied its data for the update. {waive} starts it without a copy"
+            : null;
+    }
+
+    /// <summary>Returns null if no restart is pending, or only on nodes that are unavailable.</summary>
+    private static UpdateProgress? RestartProgress(ClusterState state, Component component, List<Assignment> wanted)
+    {
+        var restarted = wanted.Where(assignment => !assignment.IsRestartPending(component)).ToList();
+        if (!wanted.Exists(assignment => assignment.IsRestartPending(component) && state.Nodes.Find(assignment.Node) is { State: NodeState.Ready or NodeState.Draining }))
+        {
+            return null;
+        }
+
+        if (component.Update.IsPaused)
+        {
+            return new UpdateProgress(UpdatePhase.Paused, $"{CountText(restarted, wanted)} restarted; {ResumeHint(component)}");
+        }
+
+        if (HaltReason(state.Running, component, restarted) is { } haltReason)
+        {
+            return new UpdateProgress(UpdatePhase.Halted, haltReason);
+        }
+
+        return new UpdateProgress(UpdatePhase.Restarting, $"{CountText(restarted, wanted)} restarted");
+    }
+
+    private static string CountText(List<Assignment> subset, List<Assignment> all) => string.Create(CultureInfo.InvariantCulture, $"{subset.Count} of {all.Count} instances have");
+
+    private static string ResumeHint(Component component) => $"continue with 'pryvd component resume {component.Name}'";
+
+    private static string? HaltReason(ComponentTables running, Component component, IEnumerable<Assignment> subset) => subset
+        .Select(assignment => running.StatusOf(assignment) is { } status && (status.Reason == StatusReason.GivenUp || (status.SpecVersion == assignment.RunVersion && status.Restart == assignment.Restart)) ? status : null).OfType<InstanceStatus>()
+        .Where(status => status.Reason == StatusReason.GivenUp || (status.SpecVersion == component.RunVersion && component.Update.IsFailedBy(status.State)))
+        .Select(status => $"{status.Instance} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}")
+        .FirstOrDefault();
+
+    private static bool WillRollBack(ComponentTables running, Component component) =>
+        component is { Update.IsTrial: true, Spec.EffectiveUpdatePolicy.Rollback: true } && running.Versions.LastThatRan(component) is not null;
+
+    private static bool IsWaiting(ComponentTables running, Component component, List<Assignment> updated, int all) =>
+        component is { Update.Stage: UpdateStage.Canary, Spec.EffectiveUpdatePolicy: { Verify: null } policy } && updated.Count >= Math.Min(policy.Canaries, all)
+        && updated.TrueForAll(running.IsHealthyAndCurrent);
+}

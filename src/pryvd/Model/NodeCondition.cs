@@ -1,0 +1,28 @@
+namespace Pryvd.Model;
+
+/// <summary>An impairment that a node reports about itself.</summary>
+/// <param name="Kind">The code on which the leader and alerts act.</param>
+/// <param name="Text">One or more complete sentences for operators.</param>
+public sealed record NodeCondition(NodeConditionKind Kind, string Text)
+{
+    /// <summary>Longer text is truncated.</summary>
+    public const int MaxText = 1_000;
+
+    /// <summary>True if the node should lead only while no other node can.</summary>
+    public bool PreventsLeading => Kind is NodeConditionKind.DiskFull or NodeConditionKind.DiskSlow;
+}
+
+/// <summary>The kinds of node impairment. Records store the names in snake case.</summary>
+public enum NodeConditionKind
+{
+    None,
+
+    /// <summary>The disk will be full soon.</summary>
+    DiskFilling,
+
+    /// <summary>The disk is full, and the daemon continues on its reserved space.</summary>
+    DiskFull,
+
+    /// <summary>Disk flushes are so slow that they delay every write.</summary>
+    DiskSlow,
+}

@@ -1,0 +1,21 @@
+using Pryvd.Model.Components;
+
+namespace Pryvd.Model.Users;
+
+/// <summary>
+/// Records that a user was removed from an instance or moved away. Copies of the instance's data may still contain the user's
+/// data, and such a copy may be restored.
+/// </summary>
+/// <param name="Key">The key of the <see cref="UserName"/>.</param>
+/// <param name="Name">The user's name, which is passed to the hook.</param>
+/// <param name="RemovedAt">Log position of the removal, in a form that sorts as text.</param>
+/// <param name="TimeMs">Cluster time of the removal.</param>
+/// <param name="IsDeletionPending">Whether the data still existed at that time: the instance was not running, so its component could not
+/// delete it, or it had a read replica.</param>
+public sealed record UserTombstone(InstanceId Instance, string Key, string Name, string RemovedAt, long TimeMs, bool IsDeletionPending)
+{
+    /// <summary>Creates the placeholder for all users of an instance whose tombstones have been pruned.</summary>
+    public static UserTombstone Unnamed(InstanceId instance, string removedAt, long beforeMs) => new(instance, "", "people whom the cluster does not remember any more", removedAt, beforeMs, IsDeletionPending: true);
+
+    public bool IsUnnamed => Key.Length == 0;
+}

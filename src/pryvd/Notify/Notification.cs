@@ -1,0 +1,102 @@
+using Pryvd.Model;
+using Pryvd.Model.Notices;
+
+namespace Pryvd.Notify;
+
+/// <summary>One message to one receiver.</summary>
+/// <param name="Cluster">Name of the cluster.</param>
+/// <param name="Firing">Alerts that are new since the last message.</param>
+/// <param name="Resolved">Alerts that have resolved since the last message.</param>
+/// <param name="StillFiring">Number of alerts from earlier messages that are still active.</param>
+internal sealed record Notification(string Cluster, IReadOnlyList<Notice> Firing, IReadOnlyList<ResolvedAlert> Resolved, int StillFiring)
+{
+    /// <summary>Alerts beyond this limit are only counted.</summary>
+    private const int MaxLinesPerSection = 20;
+
+    private const int MaxTitleLength = 120;
+
+    /// <summary>Creates the message that a receiver test sends.</summary>
+    public static Notification Test(string cluster, string node) =>
+        new(cluster, [], [], 0) { FixedContent = ($"[{cluster}] Test", $"This is a test notification from the cluster {cluster}. It was sent by the current leader, {node}.") };
+
+    private (string Title, string Text)? FixedContent { get; init; }
+
+    public bool IsEmpty => Firing.Count + Resolved.Count == 0;
+
+    /// <summary>True if a new alert is an outage.</summary>
+    public bool IsUrgent => Firing.Any(notice => notice.IsOutage);
+
+    /// <summary>True if no alerts remain active.</summary>
+    public bool IsAllClear => FixedContent is null && Firing.Count + StillFiring == 0;
+
+    public string Title => FixedContent?.Title ?? $"[{Cluster}] {Shorten(Summary)}";
+
+    public string Text => FixedContent?.Text ?? string.Join('\n', [
+        .. Section("OUTAGES", [.. Firing.Where(notice => notice.IsOutage).Select(notice => (notice.Topic, notice.Text))]),
+        .. Section("WARNINGS", [.. Firing.Where(notice => !notice.IsOutage).Select(notice => (notice.Topic, notice.Text))]),
+        .. Section("RESOLVED", [.. Resolved.Select(resolved => (Notice.TopicOf(resolved.Key), $"{Notice.NameOf(resolved.Key)}, after {Age.Format(resolved.LastedMs)}{(resolved.WasNotified ? "" : "; this alert could not be sent earlier")}"))]),
+        Footer(),
+    ]);
+
+    private string Footer()
+    {
+        if (IsAllClear)
+        {
+            return "No other alerts are active.";
+        }
+
+        if (StillFiring > 0)
+        {
+            return $"{StillFiring} earlier {(StillFiring == 1 ? "alert is" : "alerts are")} still active; 'pryvd status' on any node shows all alerts.";
+        }
+
+        return "'pryvd status' on any node shows all alerts.";
+    }
+
+    private string Summary => Firing.Count switch
+    {
+        0 when IsAllClear => Resolved.Count == 1 ? $"Resolved: {Notice.NameOf(Resolved[0].Key)}" : "All alerts resolved",
+        0 => $"Resolved: {Notice.NameOf(Resolved[0].Key)}{(Resolved.Count > 1 ? $" and {Resolved.Count - 1} more" : "")}",
+        1 => Firing[0].Text,
+        _ => $"{Firing.Count} new alerts{(Firing.Count(notice => notice.IsOutage) is > 0 and var outages ? $", including {outages} {(outages == 1 ? "outage" : "outages")}" : "")}",
+    };
+
+    /// <summary>
+    /// Truncates at the end of a sentence, or failing that of a word, so that a title never offers half a command to copy.
+    /// </summary>
+    private static string Shorten(string text)
+    {
+        var fitting = Clip.To(text, MaxTitleLength);
+        if (fitting.Length == text.Length)
+        {
+            return text;
+        }
+
+        var sentenceEnd = fitting.LastIndexOf(". ", StringComparison.Ordinal);
+        if (sentenceEnd > 0)
+        {
+            return fitting[..(sentenceEnd + 1)];
+        }
+
+        var lastSpace = fitting.LastIndexOf(' ');
+        return $"{(lastSpace > 0 ? fitting[..lastSpace] : fitting)} ...";
+    }
+
+    /// <summary>
+    /// Formats one section. If there are too many alerts, those of one component are merged into one line, so that they do not
+    /// crowd out the others.
+    /// </summary>
+    private static IEnumerable<string> Section(string title, IReadOnlyList<(string Topic, string Text)> alerts)
+    {
+        var lines = (alerts.Count <= MaxLinesPerSection ? alerts.Select(alert => (Matter: alert, Count: 1)) : alerts.GroupBy(alert => alert.Topic).Select(same => (Matter: same.First(), Count: same.Count()))).Take(MaxLinesPerSection).ToList();
+        var omitted = alerts.Count - lines.Sum(line => line.Count);
+        return alerts.Count == 0 ? []
+            : [title, .. lines.Select(line => $"- {(line.Count > 1 ? $"{line.Matter.Topic}, {line.Count} times: " : "")}{line.Matter.Text}"), .. omitted > 0 ? [$"- and {omitted} more"] : (string[])[], ""];
+    }
+}
+
+/// <summary>An alert that has resolved.</summary>
+/// <param name="Key">The alert's key.</param>
+/// <param name="LastedMs">How long the alert was active.</param>
+/// <param name="WasNotified">Whether the receiver was notified when the alert began.</param>
+internal sealed record ResolvedAlert(string Key, long LastedMs, bool WasNotified);

@@ -1,0 +1,112 @@
+using Pryvd.Model.Notices;
+using Pryvd.Model.Receivers;
+
+namespace Pryvd.Notify;
+
+/// <summary>
+/// Decides what to send to one receiver, and when. Simultaneous alerts are batched into one message, and the delay between
+/// messages doubles while they keep coming. The recorded state survives a change of leader.
+/// </summary>
+/// <param name="recorded">The state recorded by this leader or a previous one.</param>
+internal sealed class NotificationScheduler(NotificationState recorded)
+{
+    /// <summary>Alerts that begin within this time are sent in one message.</summary>
+    public static readonly TimeSpan BatchWindow = TimeSpan.FromSeconds(10);
+
+    /// <summary>The initial and maximum delay between two messages. The delay resets after an hour without a message.</summary>
+    public const int InitialDelayMs = 60_000;
+    public const int MaxDelayMs = 15 * 60_000;
+    private const long DelayResetMs = 60 * 60_000;
+
+    /// <summary>Changes that have not been sent yet are recorded after this time, and at most this often.</summary>
+    public static readonly TimeSpan RecordInterval = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan InitialRetryDelay = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(5);
+
+    /// <summary>A single failure may be transient.</summary>
+    private const int FailuresBeforeError = 2;
+
+    private NotificationState _recorded = recorded;
+    private TimeSpan? _pendingSince;
+    private TimeSpan? _differsSince;
+    private TimeSpan _nextTry;
+    private bool _isDue;
+    private int _failures;
+
+    public NotificationState Current { get; private set; } = recorded;
+
+    /// <summary>
+    /// Returns the message to send now, or null. It also records new alerts, so it must be called even while the receiver is
+    /// unreachable.
+    /// </summary>
+    /// <param name="cluster">Name of the cluster.</param>
+    /// <param name="tracker">The current alerts.</param>
+    /// <param name="wants">Returns true if a notice passes the receiver's filters.</param>
+    /// <param name="isSilenced">Returns true if the alert with a key is silenced. Neither its start nor its resolution is sent
+    /// until the silence ends.</param>
+    /// <param name="at">Monotonic time.</param>
+    /// <param name="nowMs">Cluster time.</param>
+    public Notification? Next(string cluster, AlertTracker tracker, Func<Notice, bool> wants, Func<string, bool> isSilenced, TimeSpan at, long nowMs)
+    {
+        Current = Current with { Open = UpdateOpenAlerts(tracker, wants, isSilenced, nowMs) };
+        var resolved = Current.Open.Where(item => tracker.IsResolved(item.Key) && !isSilenced(item.Key)).Select(item => new ResolvedAlert(item.Key, Math.Max(0, nowMs - item.Value.SinceMs), item.Value.IsNotified)).ToList();
+        var firing = tracker.Firing.Where(notice => Current.Open.TryGetValue(notice.Key, out var alert) && !alert.IsNotified).ToList();
+        var notification = new Notification(cluster, firing, resolved, Current.Open.Count(item => item.Value.IsNotified && !tracker.IsResolved(item.Key)));
+        _pendingSince = notification.IsEmpty ? null : _pendingSince ?? at;
+        return at - _pendingSince >= BatchWindow && MayTry(at) && !IsThrottled(nowMs) ? notification : null;
+    }
+
+    public bool MayTry(TimeSpan at) => at >= _nextTry;
+
+    public void OnSent(Notification notification, long nowMs)
+    {
+        var open = Current.Open.RemoveRange(notification.Resolved.Select(alert => alert.Key)).SetItems(
+            notification.Firing.Where(notice => Current.Open.ContainsKey(notice.Key)).Select(notice => KeyValuePair.Create(notice.Key, Current.Open[notice.Key] with { IsNotified = true })));
+        Current = Current with { Open = open, SentMs = nowMs, DelayMs = nowMs - Current.SentMs is >= 0 and < DelayResetMs ? Math.Min(MaxDelayMs, 2 * Math.Max(Current.DelayMs, InitialDelayMs / 2)) : InitialDelayMs };
+        (_pendingSince, _isDue) = (null, true);
+        OnReachable();
+    }
+
+    /// <summary>Clears the error and the retry backoff, because the receiver is reachable.</summary>
+    public void OnReachable()
+    {
+        (_failures, _nextTry, _isDue) = (0, TimeSpan.Zero, _isDue || Current.Error.Length > 0);
+        Current = Current with { Error = "" };
+    }
+
+    /// <summary>Schedules a retry with exponential backoff.</summary>
+    /// <param name="error">The error message. The first recorded error is kept until delivery works again.</param>
+    public void OnFailed(string error, TimeSpan at)
+    {
+        _nextTry = at + (_failures < 5 ? InitialRetryDelay * (1 << _failures) : MaxRetryDelay);
+        if (++_failures >= FailuresBeforeError && Current.Error.Length == 0)
+        {
+            (Current, _isDue) = (Current with { Error = error }, true);
+        }
+    }
+
+    /// <summary>Returns the state to record now, or null.</summary>
+    public NotificationState? ToRecord(TimeSpan at)
+    {
+        _differsSince = Current.HasSameContent(_recorded) ? null : _differsSince ?? at;
+        return _differsSince is { } since && (_isDue || at - since >= RecordInterval) ? Current : null;
+    }
+
+    public void OnRecorded(NotificationState notifications) => (_recorded, _differsSince, _isDue) = (notifications, null, false);
+
+    /// <summary>A send time in the future is ignored, because the cluster time may have been set back.</summary>
+    private bool IsThrottled(long nowMs) => nowMs >= Current.SentMs && nowMs - Current.SentMs < Current.DelayMs;
+
+    private System.Collections.Immutable.ImmutableSortedDictionary<string, OpenAlert> UpdateOpenAlerts(AlertTracker tracker, Func<Notice, bool> wants, Func<string, bool> isSilenced, long nowMs)
+    {
+        var open = Current.Open.ToBuilder();
+        open.RemoveRange(Current.Open.Where(item => !item.Value.IsNotified && isSilenced(item.Key)).Select(item => item.Key));
+        foreach (var notice in tracker.Firing.Where(notice => !Current.Open.ContainsKey(notice.Key) && !isSilenced(notice.Key) && wants(notice)).Take(NotificationState.MaxOpen - open.Count))
+        {
+            open[notice.Key] = new OpenAlert(nowMs - (long)tracker.AgeOf(notice.Key).TotalMilliseconds, IsNotified: false);
+        }
+
+        return open.ToImmutable();
+    }
+}

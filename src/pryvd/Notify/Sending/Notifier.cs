@@ -1,0 +1,250 @@
+using System.Diagnostics;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Pryv.Consensus;
+using Pryv.Internal.V1;
+using Pryvd.Api;
+using Pryvd.Discovery;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Pryvd.Model.Notices;
+using Pryvd.Model.Receivers;
+using Pryvd.Rpc;
+using Pryvd.Sessions;
+
+namespace Pryvd.Notify.Sending;
+
+/// <summary>
+/// Sends the leader's notifications (V7). It polls the notices that the status command shows, and delivers to each receiver
+/// independently, so that a slow one delays no other.
+/// </summary>
+internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls leader, RunCommand run)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// The wait between scans is at least this many times the duration of a scan, so a large cluster is scanned less often.
+    /// </summary>
+    private const int IdleFactor = 50;
+
+    private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>How often a dead man's switch is called and the current alerts are sent to Alertmanager.</summary>
+    private static readonly TimeSpan RepeatInterval = TimeSpan.FromMinutes(1);
+
+    private readonly long _started = host.Clock.GetTimestamp();
+    private readonly ReceiverLoader _receivers = new(host, leader);
+    private readonly Dictionary<string, ReceiverSession> _sessions = new(StringComparer.Ordinal);
+    private AlertTracker _alerts = new();
+    private Term _term;
+    private TimeSpan _lastScanDuration;
+
+    /// <summary>Monotonic time since the start.</summary>
+    private TimeSpan Elapsed => host.Clock.GetElapsedTime(_started);
+
+    /// <summary>Runs until the session ends.</summary>
+    public async Task RunAsync()
+    {
+        using var sender = new NotificationSender(run);
+        while (!session.Ended.IsCompleted)
+        {
+            var moved = session.LeaderMoved;
+            await TryAsync(() => RoundAsync(sender));
+            var delay = TimeSpan.FromTicks(Math.Max(PollInterval.Ticks, IdleFactor * _lastScanDuration.Ticks));
+            await Task.WhenAny([session.Ended, session.IsElected ? Task.Delay(delay) : moved, .. _sessions.Values.Select(receiver => receiver.Sending).OfType<Task>()]);
+        }
+    }
+
+    /// <summary>
+    /// Contains a failure, so that it stops neither the cluster nor the other receivers. The work is retried in the next round.
+    /// </summary>
+    private async Task TryAsync(Func<Task> action)
+    {
+        try
+        {
+            await action();
+        }
+        catch (Exception failure) when (failure is RpcException or NotLeaderException or Identity.IdentityException or Store.StoreException or TimeoutException)
+        {
+            host.Logger.LogDebug("Notifications are delayed: {Reason}", failure.Message);
+        }
+        catch (Exception failure) when (!session.Ended.IsCompleted)
+        {
+            session.Faults.Record("sending notifications", failure);
+        }
+    }
+
+    private async Task RoundAsync(NotificationSender sender)
+    {
+        if (!session.Leads)
+        {
+            // The next leader resends anything that was sent but not recorded.
+            _sessions.Clear();
+            return;
+        }
+
+        if (session.Term != _term)
+        {
+            (_alerts, _term) = (new AlertTracker(), session.Term);
+            _sessions.Clear();
+        }
+
+        // Handle finished deliveries before anything that may fail. Otherwise the same completed task would start the next round
+        // immediately.
+        foreach (var receiver in _sessions.Values)
+        {
+            HandleDeliveryResult(receiver);
+        }
+
+        var state = session.Store.Read().State;
+        var items = ReceiverSetting.In(state.Vars).ToList();
+        await RemoveDeletedReceiversAsync(state, items);
+        if (items.Count == 0)
+        {
+            return;
+        }
+
+        var startedAt = Stopwatch.GetTimestamp();
+        var notices = NodeStatus.Notices(host);
+        var silences = Silence.Read(state.Vars, session.Time.NowMs);
+        _alerts.Update(notices, Elapsed);
+        _lastScanDuration = Stopwatch.GetElapsedTime(startedAt);
+        foreach (var item in items)
+        {
+            await TryAsync(() => NotifyAsync(sender, item, state, silences, notices.Any(notice => notice.IsOutage && !Silence.Covers(silences, notice.Key))));
+        }
+    }
+
+    private async Task NotifyAsync(NotificationSender sender, ExtraVar item, ClusterState state, IReadOnlyDictionary<string, long> silences, bool hasOutage)
+    {
+        var receiver = await GetSessionAsync(state, item);
+        if (receiver is { Sending: null, Setting: { } setting } && await session.ReadIndexAsync() is not null)
+        {
+            StartDelivery(sender, receiver, setting, notice => setting.Matches(state, notice), key => Silence.Covers(silences, key), hasOutage);
+        }
+
+        if (receiver.Scheduler.ToRecord(Elapsed) is { } notifications)
+        {
+            await ProposeAsync(ToProto(notifications));
+            receiver.Scheduler.OnRecorded(notifications);
+        }
+    }
+
+    /// <summary>
+    /// Returns the session of a receiver. A new version of the setting may change the address but keeps the notification state.
+    /// An unreadable setting is retried like an unreachable receiver.
+    /// </summary>
+    private async Task<ReceiverSession> GetSessionAsync(ClusterState state, ExtraVar item)
+    {
+        var name = NameOf(item);
+        var cached = _sessions.GetValueOrDefault(name);
+        if (cached?.Version == item.Version && (cached.Setting is not null || !cached.Scheduler.MayTry(Elapsed)))
+        {
+            return cached;
+        }
+
+        var (setting, error) = await _receivers.TryOpenAsync(item, CancellationToken.None);
+        var scheduler = cached?.Scheduler ?? new NotificationScheduler(state.Notifications.GetValueOrDefault(name) ?? NotificationState.Initial(name));
+        if ((cached is not null && cached.Version != item.Version) || (setting is not null && scheduler.Current.IsSettingUnreadable))
+        {
+            // An error of the previous setting does not apply to the new one.
+            scheduler.OnReachable();
+        }
+
+        if (setting is null)
+        {
+            scheduler.OnFailed(error, Elapsed);
+        }
+
+        return _sessions[name] = new ReceiverSession(name, setting, item.Version, scheduler) { Sending = cached?.Sending };
+    }
+
+    private void HandleDeliveryResult(ReceiverSession receiver)
+    {
+        if (receiver.Sending is not { IsCompletedSuccessfully: true } sending)
+        {
+            return;
+        }
+
+        receiver.Sending = null;
+        var (result, notification) = sending.Result;
+        if (!result.IsDelivered)
+        {
+            host.Logger.LogWarning("A notification to {Receiver} was not delivered and will be retried: {Reason}", receiver.Name, result.Text);
+            receiver.Scheduler.OnFailed(result.Text, Elapsed);
+        }
+        else if (notification is null)
+        {
+            receiver.Scheduler.OnReachable();
+        }
+        else
+        {
+            host.Logger.LogInformation("Notified {Receiver}: {Title}", receiver.Name, notification.Title);
+            receiver.Scheduler.OnSent(notification, session.Time.NowMs);
+        }
+    }
+
+    private void StartDelivery(NotificationSender sender, ReceiverSession receiver, ReceiverSetting setting, Func<Notice, bool> wants, Func<string, bool> isSilenced, bool hasOutage)
+    {
+        var (cluster, now) = (session.Identity.Cluster.ClusterName, Elapsed);
+        if (setting.Type is not (ReceiverType.Alive or ReceiverType.Alertmanager))
+        {
+            receiver.Sending = receiver.Scheduler.Next(cluster, _alerts, wants, isSilenced, now, session.Time.NowMs) is { } notification
+                ? SendAsync(() => sender.SendAsync(setting, notification, session.NodeName, SendTimeout, CancellationToken.None), notification) : null;
+        }
+        else if (receiver.Scheduler.MayTry(now) && (receiver.RepeatedAt is null || now - receiver.RepeatedAt >= RepeatInterval))
+        {
+            // After an error, Alertmanager is called even without alerts, to see whether it is reachable again. Silences do not
+            // apply to it: it has its own, and would treat omitted alerts as resolved.
+            var alerts = _alerts.Firing.Where(wants).ToList();
+            var ages = alerts.ToDictionary(alert => alert.Key, alert => _alerts.AgeOf(alert.Key), StringComparer.Ordinal);
+            receiver.Sending = setting.Type == ReceiverType.Alertmanager
+                ? alerts.Count == 0 && receiver.Scheduler.Current.Error.Length == 0 ? null : SendAsync(() => sender.AlertAsync(setting, cluster, alerts, alert => ages[alert.Key], session.Time.Now, SendTimeout, CancellationToken.None))
+                : hasOutage ? null : SendAsync(() => sender.PingAsync(setting, SendTimeout, CancellationToken.None));
+            receiver.RepeatedAt = receiver.Sending is null ? receiver.RepeatedAt : now;
+        }
+    }
+
+    private static async Task<(DeliveryResult, Notification?)> SendAsync(Func<Task<DeliveryResult>> send, Notification? notification = null) => (await Task.Run(send), notification);
+
+    private async Task RemoveDeletedReceiversAsync(ClusterState state, List<ExtraVar> items)
+    {
+        var names = items.Select(NameOf).ToHashSet(StringComparer.Ordinal);
+        foreach (var name in _sessions.Keys.Except(names).ToList())
+        {
+            _sessions.Remove(name);
+        }
+
+        foreach (var name in state.Notifications.Keys.Except(names))
+        {
+            await ProposeAsync(new RecordTold { Receiver = name, Removed = true });
+        }
+    }
+
+    private static string NameOf(ExtraVar item) => item.Name.Key[ReceiverSetting.Prefix.Length..];
+
+    private static RecordTold ToProto(NotificationState notifications) => new()
+    {
+        Receiver = notifications.Receiver,
+        Problem = Clip.To(notifications.Error, NotificationState.MaxErrorLength),
+        SentMs = notifications.SentMs,
+        PauseMs = notifications.DelayMs,
+        Open = { notifications.Open.Select(item => new ToldMatter { Key = item.Key, SinceMs = item.Value.SinceMs, Told = item.Value.IsNotified }) },
+    };
+
+    private Task ProposeAsync(RecordTold command)
+    {
+        var envelope = RequestIds.Envelope("", new Model.Actor(session.NodeName, -1, 0), "messages");
+        envelope.RecordTold = command;
+        return LeaderCalls.ProposeAsync(session, envelope);
+    }
+
+    /// <summary>This leader's delivery state for one receiver.</summary>
+    /// <param name="Setting">Null while the setting cannot be read.</param>
+    private sealed record ReceiverSession(string Name, ReceiverSetting? Setting, long Version, NotificationScheduler Scheduler)
+    {
+        public Task<(DeliveryResult Answer, Notification? Letter)>? Sending { get; set; }
+
+        public TimeSpan? RepeatedAt { get; set; }
+    }
+}

@@ -1,0 +1,70 @@
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Copies of their data that components write for a backup (hook <c>backup</c>), because the files of a running database cannot
+/// simply be copied. A copy is written next to the home, and a restore turns it into the home.
+/// </summary>
+internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriver driver)
+{
+    /// <summary>Disk space reserved for the log and the state of this node.</summary>
+    private const long ReservedBytes = 256L << 20;
+
+    private static readonly TimeSpan DeleteTimeout = TimeSpan.FromHours(1);
+
+    /// <param name="job">The backup job. Its leftover files are deleted when it finishes.</param>
+    /// <param name="assignment">An instance that has data on this node.</param>
+    /// <returns>The folder and the hook that fills it, or null if the home itself can be backed up.</returns>
+    /// <exception cref="WorkException">The component cannot write a copy now.</exception>
+    public async Task<(string Folder, SaveHooks? Hooks)?> PrepareAsync(long job, Assignment assignment, CancellationToken cancel)
+    {
+        if (!assignment.Spec.Hooks.ContainsKey(HookNames.Backup))
+        {
+            return null;
+        }
+
+        if (!(await driver.ListAsync(cancel)).Any(run => run.Instance == PartAssignments.ForHook(assignment, HookNames.Backup).Instance && run.End is null))
+        {
+            return !assignment.Wanted ? null
+                : throw new WorkException($"{assignment.Instance} is not running, so its hook {HookNames.Backup} cannot copy the data; to back up the files as they are, stop it first with 'pryvd component stop {assignment.Instance.Component}'");
+        }
+
+        try
+        {
+            var folder = Create(job, assignment);
+            var environment = new Dictionary<string, string> { [InstanceVariables.Backup] = folder };
+            var hook = ReadyHook.From(HookNames.Backup, await hooks.PrepareAsync(assignment, HookNames.Backup, environment, cancel));
+
+            // The backup process deletes the copy, so that a large deletion does not block other work here.
+            var deletion = new ReadyHook(HookNames.Backup, ["/bin/rm", "-rf", "--one-file-system", "--", folder], new Dictionary<string, string>(), "/", null, DeleteTimeout, "", null);
+            return (folder, new SaveHooks($"{assignment.Instance}", paths.Data, hook) { After = deletion });
+        }
+        catch (IOException failure)
+        {
+            throw new WorkException($"{assignment.Instance} cannot write a copy of its data: {failure.Message}");
+        }
+    }
+
+    private string Create(long job, Assignment assignment)
+    {
+        var (home, folder) = (paths.Home(assignment.Instance), paths.Staging(assignment.Instance, job));
+        CopyStore.Delete(folder);
+        var (needed, free) = (DirectoryTree.Size(home), new DriveInfo(paths.Homes).AvailableFreeSpace - ReservedBytes);
+        if (needed > free)
+        {
+            throw new IOException($"the data needs {Quantities.FormatApproximateSize(needed)}, but only {Quantities.FormatApproximateSize(Math.Max(0, free))} of disk space is available");
+        }
+
+        DurableFile.CreateFolder(folder);
+        HomeMarker.Read(home)!.Write(folder);
+        UserAccount.ChownToComponentUser(folder, PartAssignments.ForHook(assignment, HookNames.Backup).Spec);
+        return folder;
+    }
+}

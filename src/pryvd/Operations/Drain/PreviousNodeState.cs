@@ -1,0 +1,30 @@
+using Pryvd.Model;
+using Pryvd.Model.Jobs;
+
+namespace Pryvd.Operations;
+
+/// <summary>Records the state that an operator had set for a node before a job, and restores it afterwards.</summary>
+internal static class PreviousNodeState
+{
+    /// <summary>Returns the node's state or, if the node is unresponsive, the state that it will return to.</summary>
+    public static NodeState Desired(Node node) => (node.IsUnresponsive ? node.PreviousState : node.State) ?? NodeState.Ready;
+
+    /// <summary>Returns the node's desired state in the form that <see cref="Restore"/> reads.</summary>
+    public static string Capture(Node node) => Desired(node) switch
+    {
+        NodeState.Draining => NodeActions.Drain,
+        NodeState.Maintenance => NodeActions.Maintenance,
+        _ => node.Cordoned ? NodeActions.Cordon : NodeActions.Restore,
+    };
+
+    /// <summary>Returns the changes that put the node back into the state it had before the job.</summary>
+    public static IReadOnlyList<JobNodeAction> Restore(Node node, string before)
+    {
+        if (before == Capture(node))
+        {
+            return [];
+        }
+
+        return before == NodeActions.Restore ? [new(node.Name, before)] : [new(node.Name, NodeActions.Restore), new(node.Name, before)];
+    }
+}

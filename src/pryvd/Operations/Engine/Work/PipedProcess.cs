@@ -1,0 +1,148 @@
+using System.Globalization;
+using System.IO.Pipes;
+using System.Text;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>The result of a piped process.</summary>
+/// <param name="ExitCode">Null if the process was killed.</param>
+/// <param name="StderrTail">The end of its standard error, on one line.</param>
+internal sealed record PipedProcessExit(int? ExitCode, string StderrTail);
+
+/// <summary>
+/// A process that is run like an instance, but with its standard streams piped to this daemon. It is killed if the other end of
+/// the pipes fails.
+/// </summary>
+/// <param name="driver">Null to run it as a child of this process.</param>
+internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
+{
+    private const int MaxStderrTailLength = 300;
+
+    /// <summary>Large enough to recognize the whole value of a variable, so that redaction leaves no part of it.</summary>
+    private const int MaxBufferedLength = 8_192;
+
+    private string _stderrTail = "";
+
+    /// <param name="feed">Writes the standard input. The input is closed when the function returns.</param>
+    /// <param name="drain">Reads the standard output to the end.</param>
+    /// <param name="cancel">Kills the process and all its children.</param>
+    /// <exception cref="DriverException">The process could not be started, or was lost.</exception>
+    public async Task<PipedProcessExit> RunAsync(Func<Stream, CancellationToken, Task> feed, Func<Stream, CancellationToken, Task> drain, CancellationToken cancel)
+    {
+        if (command.Release is not { } release)
+        {
+            return await RunPipedAsync(feed, drain, cancel);
+        }
+
+        PipedProcessExit? end = null;
+        try
+        {
+            end = await RunPipedAsync(feed, drain, cancel);
+        }
+        finally
+        {
+            var (code, stderrTail) = await release();
+            end = end is { ExitCode: 0 } ? new PipedProcessExit(code, stderrTail) : end;
+        }
+
+        return end!;
+    }
+
+    private async Task<PipedProcessExit> RunPipedAsync(Func<Stream, CancellationToken, Task> feed, Func<Stream, CancellationToken, Task> drain, CancellationToken cancel)
+    {
+        await using var input = new AnonymousPipeServerStream(PipeDirection.Out);
+        await using var output = new AnonymousPipeServerStream(PipeDirection.In);
+        await using var errors = new AnonymousPipeServerStream(PipeDirection.In);
+
+        // Get the handles first, so that the process's end of a pipe stays open even if our end is closed early.
+        var request = CreateRequest(input, output, errors);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var feeding = CancelOnFailureAsync(FeedAsync(input, feed, lifetime.Token), lifetime);
+        var reading = Task.WhenAll(CancelOnFailureAsync(drain(output, lifetime.Token), lifetime), ReadStderrTailAsync(errors, lifetime.Token));
+        try
+        {
+            var end = (driver is null ? null : await driver.RunAsync(request, lifetime.Token))
+                ?? new CommandExit(await command.RunAsChildAsync(ClientEnd(input), ClientEnd(output), ClientEnd(errors), lifetime.Token));
+
+            // The process has closed its handles by exiting. Closing our copies of them lets the readers reach the end of the
+            // output.
+            Release(input, output, errors);
+            await reading;
+            return new PipedProcessExit(end.ExitCode, _stderrTail);
+        }
+        finally
+        {
+            Release(input, output, errors);
+            await lifetime.CancelAsync();
+            await Task.WhenAll(feeding, reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private static void Release(params ReadOnlySpan<AnonymousPipeServerStream> pipes)
+    {
+        foreach (var pipe in pipes)
+        {
+            pipe.DisposeLocalCopyOfClientHandle();
+        }
+    }
+
+    /// <summary>Opens the process's end of a pipe, for a process that is a child of this daemon.</summary>
+    private static AnonymousPipeClientStream ClientEnd(AnonymousPipeServerStream pipe) =>
+        new(pipe.CanWrite ? PipeDirection.In : PipeDirection.Out, pipe.ClientSafePipeHandle);
+
+    private CommandRequest CreateRequest(AnonymousPipeServerStream input, AnonymousPipeServerStream output, AnonymousPipeServerStream errors) => new(
+        command.Command, command.Environment, command.Folder, command.User, (int)command.Timeout.TotalMilliseconds, PathOf(output), PathOf(errors))
+    {
+        Inside = command.Inside,
+        Input = PathOf(input),
+    };
+
+    /// <summary>Returns the path through which another process opens its end of a pipe.</summary>
+    public static string PathOf(AnonymousPipeServerStream pipe) =>
+        string.Create(CultureInfo.InvariantCulture, $"/proc/{Environment.ProcessId}/fd/{pipe.ClientSafePipeHandle.DangerousGetHandle()}");
+
+    private static async Task FeedAsync(AnonymousPipeServerStream input, Func<Stream, CancellationToken, Task> feed, CancellationToken cancel)
+    {
+        try
+        {
+            await feed(input, cancel);
+        }
+        catch (IOException)
+        {
+            // The process has stopped reading. Its exit status gives the reason.
+        }
+
+        await input.DisposeAsync();
+    }
+
+    /// <summary>Kills the process if transferring its input or output fails.</summary>
+    private static async Task CancelOnFailureAsync(Task transfer, CancellationTokenSource lifetime)
+    {
+        try
+        {
+            await transfer;
+        }
+        catch
+        {
+            await lifetime.CancelAsync();
+            throw;
+        }
+    }
+
+    private async Task ReadStderrTailAsync(Stream errors, CancellationToken cancel)
+    {
+        using var lines = new StreamReader(errors, Encoding.UTF8);
+        var buffered = "";
+        var buffer = new char[1_024];
+        for (int read; (read = await lines.ReadAsync(buffer, cancel)) > 0;)
+        {
+            buffered = string.Concat(buffered, buffer.AsSpan(0, read));
+            buffered = buffered[Math.Max(0, buffered.Length - MaxBufferedLength)..];
+        }
+
+        var text = command.Redactor.Redact(buffered).Trim().ReplaceLineEndings(" ");
+        _stderrTail = text[Math.Max(0, text.Length - MaxStderrTailLength)..];
+    }
+}

@@ -1,0 +1,61 @@
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+
+namespace Pryvd.Operations;
+
+/// <summary>
+/// Steps that freeze the writes of the job's instance with its hooks, and thaw them whether or not the job succeeds.
+/// </summary>
+internal static class FreezeSteps
+{
+    private const string FrozenKey = "frozen";
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
+
+    /// <summary>Does nothing if the instance is not running, because nothing writes then.</summary>
+    public static StepResult Freeze(Job job, StepInput input)
+    {
+        if (FindAssignment(job, input) is not { } assignment || !assignment.Spec.Hooks.ContainsKey(HookNames.Freeze) || (job.Work is null && !IsRunning(input, assignment)))
+        {
+            return StepResult.Done();
+        }
+
+        var result = RunHook(job.With(FrozenKey, "yes"), input, assignment.Node, HookNames.Freeze);
+        return result.Outcome == StepOutcome.Halt ? StepResult.RollBack(result.Message) : result;
+    }
+
+    /// <summary>Thaws the instance on its current node, as soon as it runs there.</summary>
+    public static StepResult Thaw(Job job, StepInput input)
+    {
+        var done = StepResult.Done(job.Message) with { Job = job.With(FrozenKey, "") with { Work = null } };
+        if (job[FrozenKey].Length == 0 || FindAssignment(job, input) is not { } assignment || !assignment.Spec.Hooks.ContainsKey(HookNames.Thaw))
+        {
+            return done;
+        }
+
+        if (job.Work is { Command: HookNames.Freeze })
+        {
+            return WorkStep.End(job, input) is { Outcome: StepOutcome.Wait } wait ? wait : StepResult.Wait(job.Message) with { Job = job with { Work = null } };
+        }
+
+        if (job.Work is null && !IsRunning(input, assignment))
+        {
+            return input.Waited > StartTimeout || input.IsRemoved(assignment.Node) ? done : StepResult.Wait(job.Message);
+        }
+
+        return RunHook(job, input, assignment.Node, HookNames.Thaw) switch
+        {
+            { Outcome: StepOutcome.Halt } failed => done with { Message = $"{job.Message}; {assignment.Instance} may still refuse writes: {failed.Message}. 'pryvd component restart {assignment.Instance}' fixes that" },
+            { Outcome: StepOutcome.Done } => done,
+            var wait => wait with { Message = job.Message },
+        };
+    }
+
+    private static StepResult RunHook(Job job, StepInput input, NodeId node, string hook) =>
+        WorkStep.Do(job, input, new JobWork { Node = node, Action = JobWork.Hook, Command = hook }, $"the hook {hook}", TimeSpan.MaxValue);
+
+    private static Assignment? FindAssignment(Job job, StepInput input) => input.State.Running.Assignments.Find(MoveJob.InstanceOf(job));
+
+    private static bool IsRunning(StepInput input, Assignment assignment) =>
+        assignment.Wanted && input.State.Running.StatusOf(assignment)?.State is InstanceState.Healthy or InstanceState.Unhealthy or InstanceState.Starting;
+}

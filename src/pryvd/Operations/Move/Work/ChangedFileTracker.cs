@@ -1,0 +1,161 @@
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+using Pryvd.Guard.Native;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Tracks which files have changed at the source since they were copied. Rsync skips a file with the same size and time, which a
+/// replaced file can have ('tar x', 'cp -p'). It also writes through all hard links of a file, although they may be separate
+/// files by now. So the source lists its files before each pass, and files that differ from the previous list are marked here so
+/// that rsync reads them again.
+/// </summary>
+/// <param name="folder">The destination of the copy.</param>
+/// <param name="lists">Folder for the file lists. They survive a daemon restart but not a reboot, because a power failure can
+/// lose copied data.</param>
+internal sealed class ChangedFileTracker(IDriver? driver, string folder, string lists, SourceReader source)
+{
+    // Only paths that 'find' reaches in the folder are touched, so no symlink can lead outside it. The last hard link of a file
+    // is kept to avoid sending the file again, and rsync recreates the others. The marker time is one that no source file has.
+    private const string Script = """
+        cd "$1"
+        lists=$2
+        find . -type f -printf '%p\0' >"$lists/here"
+        sort -z -o "$lists/here" "$lists/here"
+        again=$lists/here
+        sort -z -o "$lists/now" "$lists/now"
+        [ -s "$lists/here" ] || cp "$lists/now" "$lists/before"
+        if [ -e "$lists/before" ] && [ "$3" != all ]; then
+          comm -z -13 "$lists/before" "$lists/now" >"$lists/changed"
+          cut -z -d ' ' -f 3- "$lists/changed" >"$lists/names"
+          sort -z -o "$lists/names" "$lists/names"
+          again=$lists/again
+          comm -z -12 "$lists/here" "$lists/names" >"$again"
+        fi
+        xargs -0 -r -a "$again" sh -c 'exec find "$@" -maxdepth 0 "(" -links +1 -delete -o -exec touch -c -h -d @987654.321 {} + ")"' sh
+        """;
+
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    private static readonly TimeSpan ScriptTimeout = TimeSpan.FromHours(12);
+
+    private string CurrentList => $"{lists}/now";
+
+    private string PreviousList => $"{lists}/before";
+
+    private string Checked => $"{lists}/checked";
+
+    /// <inheritdoc cref="HomeCopy.Excludes"/>
+    public IReadOnlyList<string> Without { get; init; } = [];
+
+    private ContentCheck Check => new(driver, folder, Checked, source) { Without = Without };
+
+    /// <summary>
+    /// Seeds the copy from this node's standby, if there is one, since that is a slightly older copy of the same home.
+    /// </summary>
+    /// <param name="requireFreeSpace">Called before the copy uses any disk space.</param>
+    /// <exception cref="WorkException">There is not enough free space, or the standby cannot be copied.</exception>
+    public async Task SeedAsync(StandbyFolder standby, Func<Task> requireFreeSpace, CancellationToken cancel)
+    {
+        Directory.CreateDirectory(lists, OwnerOnly);
+        var checkedByRounds = StandbyChangeTracker.CheckedList(standby, standby.Next);
+        if (standby.TryMoveOutSpare(folder, PreviousList))
+        {
+            if (File.Exists(checkedByRounds))
+            {
+                File.Move(checkedByRounds, Checked, overwrite: true);
+            }
+
+            return;
+        }
+
+        await requireFreeSpace();
+        if (standby.Complete is { } complete)
+        {
+            // Nothing has changed since the first round, so the standby has only this tree and must keep it.
+            await LocalCopy.CopyAsync(driver, standby.TreeOf(complete.Tree), folder, cancel);
+            File.Copy(File.Exists(standby.FilesOf(complete.Tree)) ? standby.FilesOf(complete.Tree) : NullDevice.Path, PreviousList, overwrite: true);
+        }
+    }
+
+    /// <summary>Marks the changed files for the next pass.</summary>
+    /// <param name="all">Marks every file, so that all data on both nodes is compared.</param>
+    /// <param name="isLive">Whether files may vanish while they are listed.</param>
+    /// <param name="retryTimeout">How long to retry after a lost connection.</param>
+    /// <exception cref="WorkException">The changed files could not be determined.</exception>
+    public async Task MarkChangedAsync(bool all, bool isLive, TimeSpan retryTimeout, CancellationToken cancel)
+    {
+        Directory.CreateDirectory(lists, OwnerOnly);
+        var end = await source.ReadAsync(HomeCopy.Files, () => File.Create(CurrentList), retryTimeout, cancel);
+        if (end.ExitCode != 0 && !isLive)
+        {
+            throw new WorkException($"the files on {source.Name} could not be listed: {end.LastWords}");
+        }
+
+        string[] command = ["/bin/sh", "-ec", Script, "sh", folder, lists, all ? "all" : ""];
+        var marking = new BoundedCommand(command, new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C", ["TMPDIR"] = lists }, "/") { Driver = driver, Timeout = ScriptTimeout, MaxOutput = 500, IncludesStderr = true };
+        if (await marking.RunAsync(cancel) is { ExitCode: not 0 } failed)
+        {
+            throw new WorkException($"the copied files in {folder} could not be marked: {failed.Output.Trim()}");
+        }
+    }
+
+    /// <summary>
+    /// Makes the current list the baseline after a complete pass. Files that the list missed because they were being moved are
+    /// checked again.
+    /// </summary>
+    public void CommitList() => File.Move(CurrentList, PreviousList, overwrite: true);
+
+    /// <summary>Makes the next check read all files again.</summary>
+    public void ForgetChecks()
+    {
+        Directory.CreateDirectory(lists, OwnerOnly);
+        File.Delete(Checked);
+    }
+
+    /// <summary>Verifies the files of the last list that have not changed at the source since then.</summary>
+    /// <returns>Null if the source's version of pryvd cannot compute digests.</returns>
+    public async Task<CheckResult?> CheckLiveAsync(CancellationToken cancel) =>
+        await Check.FetchAsync(CurrentList, isLive: true, Timeout.InfiniteTimeSpan, cancel) ? await Check.CompareAsync(cancel) : null;
+
+    /// <summary>Runs the last copy and verifies it. The stopped source computes its digests meanwhile, which saves downtime.</summary>
+    /// <exception cref="WorkException">The copy failed or differs.</exception>
+    public async Task CopyAndCheckAsync(Func<CancellationToken, Task> copy, TimeSpan retryTimeout, CancellationToken cancel)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var fetching = Check.FetchAsync(CurrentList, isLive: false, retryTimeout, stop.Token);
+        try
+        {
+            await copy(cancel);
+        }
+        catch
+        {
+            await stop.CancelAsync();
+            await ((Task)fetching).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+
+        if (await fetching)
+        {
+            Require(await Check.CompareAsync(cancel));
+        }
+    }
+
+    /// <summary>Runs and verifies a single copy of files that nothing writes to. A source before 0.5 cannot list them for that.</summary>
+    /// <exception cref="WorkException">The copy failed or differs.</exception>
+    public async Task CopyOnceAsync(Func<CancellationToken, Task> copy, TimeSpan retryTimeout, CancellationToken cancel)
+    {
+        ForgetChecks();
+        var listed = await source.AskAsync(HomeCopy.Files, () => Stream.Null, () => File.Create(CurrentList), retryTimeout, cancel);
+        if (listed is { ExitCode: not 0 })
+        {
+            throw new WorkException($"the files on {source.Name} could not be listed: {listed.LastWords}");
+        }
+
+        await (listed is null ? copy(cancel) : CopyAndCheckAsync(copy, retryTimeout, cancel));
+    }
+
+    /// <exception cref="WorkException">The copy differs.</exception>
+    public void Require(CheckResult result) => result.RequireEqual(source.Name);
+}

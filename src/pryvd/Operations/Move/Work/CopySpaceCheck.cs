@@ -1,0 +1,36 @@
+using System.Globalization;
+using System.Text;
+using Pryvd.Hosting;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>Checks whether a home from another node fits on a disk of this node.</summary>
+internal static class CopySpaceCheck
+{
+    /// <summary>Disk space reserved for the log and the state of this node.</summary>
+    private const long ReservedBytes = 256L << 20;
+
+    /// <summary>Whether the folder's disk has space for one more copy of it.</summary>
+    public static bool HasSpaceForCopy(string folder) => DirectoryTree.Size(folder) <= new DriveInfo(folder).AvailableFreeSpace - ReservedBytes;
+
+    /// <param name="source">The node that has the home.</param>
+    /// <param name="folder">Any folder on the destination disk.</param>
+    /// <param name="copies">The number of copies that must fit.</param>
+    /// <exception cref="WorkException">There is not enough space, or the size is unknown.</exception>
+    public static async Task RequireAsync(SourceReader source, string folder, int copies, CancellationToken cancel)
+    {
+        var (needed, free) = (copies * await SizeAsync(source, cancel), new DriveInfo(folder).AvailableFreeSpace - ReservedBytes);
+        if (needed > free)
+        {
+            throw new WorkException(string.Create(CultureInfo.InvariantCulture, $"not enough free space: the data needs {needed >> 20} MiB, but only {Math.Max(0, free) >> 20} MiB of disk space is available"));
+        }
+    }
+
+    private static async Task<long> SizeAsync(SourceReader source, CancellationToken cancel)
+    {
+        var output = Stream.Null;
+        _ = await source.ReadAsync(HomeCopy.Size, () => output = new MemoryStream(), source.MaxWait, cancel);
+        return long.TryParse(Encoding.UTF8.GetString(((MemoryStream)output).ToArray()).Split('\t')[0], CultureInfo.InvariantCulture, out var size) ? size
+            : throw new WorkException($"node {source.Name} did not report the size of the data");
+    }
+}

@@ -1,0 +1,129 @@
+using System.Globalization;
+using System.Text;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>The commands that this node runs to serve the home of an instance to another node.</summary>
+/// <param name="Folder">The home.</param>
+/// <param name="ConfigPath">Path of the configuration file for rsync.</param>
+internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
+{
+    private const string Variable = HotSource.Variable;
+    private const string ClockVariable = "PRYVD_HOME_CLOCK";
+
+    // The folder is passed in the environment, so that its name cannot be parsed as a setting.
+    private const string ServerConfig = $"""
+        use chroot = yes
+        reverse lookup = no
+        log file = /dev/null
+        [{HomeCopy.Module}]
+        path = %{Variable}%
+        uid = 0
+        gid = 0
+        numeric ids = yes
+        read only = yes
+        munge symlinks = no
+
+        """;
+
+    // In-memory file systems do not update the change time for writes through a mapping, so all their files count as changed. The
+    // script exits only after the file system's clock has advanced, so a later change gets a time that is not in the list.
+    private const string ListFiles = $$"""
+        cd "${{Variable}}"
+        case "$(stat -f -c %T .)" in tmpfs|ramfs) changed=$(date +%s%N) ;; *) changed=%C@ ;; esac
+        find . -ignore_readdir_race -type f -printf "%i $changed %p\0"
+        code=$?
+        now() { touch -a -c -h "${{ClockVariable}}"; stat -c %.9Z "${{ClockVariable}}"; }
+        listed=$(now)
+        for wait in $(seq 300); do [ "$(now)" = "$listed" ] || break; sleep 0.01; done
+        exit $code
+        """;
+
+    // The marker is left out because it serves as the clock and changes on every scan. A pause lasts only as long as the caller
+    // keeps the stream open.
+    private const string ListEntries = $$"""
+        cd "${{Variable}}"
+        case "$(stat -f -c %T .)" in tmpfs|ramfs) changed=$(date +%s%N) ;; *) changed=%C@ ;; esac
+        { find . -ignore_readdir_race -mindepth 1 ! -path ./{{HomeMarker.FileName}} -printf "%i $changed %p\0"; printf '{{EndOfEntries}} %s\0' $?; } | sort -z
+        if [ "$1" = held ]; then exec cat >/dev/null; fi
+        now() { touch -a -c -h "${{ClockVariable}}"; stat -c %.9Z "${{ClockVariable}}"; }
+        listed=$(now)
+        for wait in $(seq 300); do [ "$(now)" = "$listed" ] || break; sleep 0.01; done
+        """;
+
+    /// <summary>Name of the stream that lists the change time of each file and folder.</summary>
+    public const string Entries = "standby-entries";
+
+    /// <summary>Like <see cref="Entries"/>, but the instance is paused for as long as the stream is open.</summary>
+    public const string PausedEntries = "standby-held";
+
+    /// <summary>Prefix of the last record of an entry list. The exit code follows it.</summary>
+    public const string EndOfEntries = "end";
+
+    private static readonly TimeSpan MaxRunTime = TimeSpan.FromDays(20);
+
+    /// <summary>Several homes may be copied at the same time, and they share the configuration file.</summary>
+    private static readonly Lock _configLock = new();
+
+    /// <summary>
+    /// A file on the same disk that nothing else changes. Touching it shows the timestamp that changed files currently get.
+    /// </summary>
+    public string ClockFile { get; init; } = $"{Folder}/{HomeMarker.FileName}";
+
+    /// <summary>Reports the disk usage of the home.</summary>
+    /// <exception cref="IOException">The home cannot be read.</exception>
+    public BoundedCommand Size() => CommandOf("/bin/echo", DirectoryTree.Size(Folder).ToString(CultureInfo.InvariantCulture));
+
+    /// <summary>
+    /// Lists the inode, change time (ctime) and name of each file. Unlike the other timestamps, the ctime cannot be set by a
+    /// program.
+    /// </summary>
+    public BoundedCommand Files() => CommandOf("/bin/sh", "-c", ListFiles);
+
+    /// <summary>Like <see cref="Files"/>, but lists every kind of entry, sorted.</summary>
+    /// <param name="isPaused">Whether the instance is paused. The command then runs until its input is closed.</param>
+    public BoundedCommand AllEntries(bool isPaused) => CommandOf("/bin/sh", "-c", ListEntries, "sh", isPaused ? "held" : "");
+
+    /// <summary>Reports which blocks of large files have changed.</summary>
+    /// <param name="daemonCommand">The command that runs this daemon's executable.</param>
+    public BoundedCommand Blocks(IReadOnlyList<string> daemonCommand) => OwnCommand([.. daemonCommand, HotSource.Verb]);
+
+    /// <summary>Serves <see cref="FileDigests"/>.</summary>
+    /// <param name="daemonCommand">The command that starts this daemon's program.</param>
+    public BoundedCommand Digests(IReadOnlyList<string> daemonCommand) => OwnCommand([.. daemonCommand, HotSource.Verb, FileDigests.Option]);
+
+    private BoundedCommand OwnCommand(string[] command)
+    {
+        var plain = CommandOf(command);
+        return plain with { Environment = plain.Environment.Concat(GuardLauncher.OwnEnvironment).ToDictionary(StringComparer.Ordinal) };
+    }
+
+    /// <summary>
+    /// Runs rsync as a read-only server, chrooted to the home. The client learns nothing else about this machine.
+    /// </summary>
+    /// <param name="rsync">Path of the executable.</param>
+    /// <param name="isLive">Whether files may change while they are copied.</param>
+    /// <exception cref="IOException">A disk operation failed.</exception>
+    public BoundedCommand Data(string rsync, bool isLive)
+    {
+        if (isLive)
+        {
+            // Writes to a mapped file update its timestamp only once until the page is flushed.
+            DurableFile.FlushAll(Folder);
+        }
+
+        lock (_configLock)
+        {
+            DurableFile.Write(ConfigPath, Encoding.UTF8.GetBytes(ServerConfig), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        }
+
+        return CommandOf(rsync, "--server", "--daemon", $"--config={ConfigPath}", ".");
+    }
+
+    private BoundedCommand CommandOf(params string[] command) =>
+        new(command, new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C", [Variable] = Folder, [ClockVariable] = ClockFile }, "/") { Timeout = MaxRunTime };
+}

@@ -1,0 +1,71 @@
+using System.Globalization;
+using Pryvd.Rpc;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>The result of one rsync run, on this node and on the source node.</summary>
+/// <param name="Source">Name of the source node.</param>
+internal sealed record RsyncResult(PipedProcessExit Local, SourceResult Remote, string Source)
+{
+    /// <summary>Some files could not be read or written, for example because one was truncated during the copy.</summary>
+    private const int Partial = 23;
+
+    /// <summary>Rsync lost track of its file list, which happens when one of several hard links of a file vanishes.</summary>
+    private const int ProtocolError = 2;
+
+    /// <summary>A file vanished while it was being read.</summary>
+    private const int Vanished = 24;
+
+    /// <summary>One of rsync's own processes died.</summary>
+    private const int Crashed = 15;
+
+    /// <inheritdoc cref="Crashed"/>
+    private const int Terminated = 16;
+
+    /// <summary>Exit codes above this value mean that the process was killed by a signal.</summary>
+    private const int SignalBase = 128;
+
+    /// <summary>Whether the failure was a broken connection and not an rsync error.</summary>
+    public bool IsLost => Remote.IsUnreachable && IsConnectionError(Local.ExitCode);
+
+    /// <summary>The error message for the operator.</summary>
+    public string Reason
+    {
+        get
+        {
+            if (Remote.Failure is { } lost && (Remote.IsRefused || IsConnectionError(Local.ExitCode)))
+            {
+                return ConnectionFailure.Reason(lost);
+            }
+
+            return Remote.Exit is { ExitCode: not 0 } exit
+                ? DescribeExit(exit.ExitCode, exit.LastWords, Source)
+                : DescribeExit(Local.ExitCode ?? SignalBase, Local.StderrTail, "this node");
+        }
+    }
+
+    /// <param name="isLive">Whether files may change while they are copied. The next pass then copies whatever is
+    /// missing.</param>
+    public bool IsComplete(bool isLive) => Local.ExitCode == 0 || (isLive && Local.ExitCode == Vanished);
+
+    /// <summary>
+    /// Whether a change at the source may have caused the failure. The next pass then copies whatever is missing.
+    /// </summary>
+    public bool MayBeConcurrentChange => Local.ExitCode is Partial or ProtocolError;
+
+    /// <summary>Whether another run might succeed.</summary>
+    public bool IsRetryable(bool isLive) => !Remote.IsRefused && (IsConnectionError(Local.ExitCode) || Local.ExitCode is null or Crashed or Terminated or > SignalBase || (isLive && MayBeConcurrentChange));
+
+    /// <summary>Whether the exit code means that the connection was lost or could not be established.</summary>
+    private static bool IsConnectionError(int? code) => code is 5 or 10 or 12 or 14 or 20 or 30 or 35 or 255;
+
+    private static string DescribeExit(int code, string stderr, string node)
+    {
+        if (code > SignalBase)
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"rsync on {node} was killed by signal {code - SignalBase}; 'journalctl -k' shows whether the machine ran out of memory");
+        }
+
+        return stderr.Length > 0 ? stderr : string.Create(CultureInfo.InvariantCulture, $"rsync on {node} exited with code {code}");
+    }
+}

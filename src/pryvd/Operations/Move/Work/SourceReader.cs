@@ -1,0 +1,58 @@
+using System.Diagnostics;
+using Grpc.Core;
+using Pryv.Internal.V1;
+using Pryvd.Rpc;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>Reads information about a home from the source node, retrying after network failures.</summary>
+internal sealed class SourceReader(IHomeSource source, CopyProgress? progress)
+{
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
+    public string Name => source.Name;
+
+    /// <summary>How long callers without a limit of their own retry a lost connection.</summary>
+    public TimeSpan MaxWait { get; init; } = Timeout.InfiniteTimeSpan;
+
+    /// <param name="open">Opens the destination of the output. It is called again for each retry.</param>
+    /// <param name="retryTimeout">How long to retry after a lost connection.</param>
+    /// <returns>The exit status of the remote process.</returns>
+    /// <exception cref="WorkException">The node rejects the request, its process fails repeatedly, or it is unreachable for too
+    /// long.</exception>
+    public async Task<StreamEnd> ReadAsync(string streamName, Func<Stream> open, TimeSpan retryTimeout, CancellationToken cancel) =>
+        await AskAsync(streamName, () => Stream.Null, open, retryTimeout, cancel)
+        ?? throw new WorkException($"the version of pryvd on {Name} does not know the stream '{streamName}'");
+
+    /// <summary>Like <see cref="ReadAsync"/>, for a program that reads input. Returns null if the node's version lacks it.</summary>
+    public async Task<StreamEnd?> AskAsync(string streamName, Func<Stream> input, Func<Stream> open, TimeSpan retryTimeout, CancellationToken cancel)
+    {
+        var failures = 0;
+        for (var lostAt = 0L; ; await Task.Delay(RetryDelay, cancel))
+        {
+            await using var output = open();
+            await using var request = input();
+            var end = await source.ConnectAsync(streamName, request, output, cancel);
+            cancel.ThrowIfCancellationRequested();
+            if (end.Exit is { } exit)
+            {
+                return exit;
+            }
+
+            if (end.Failure?.StatusCode == StatusCode.Unimplemented)
+            {
+                return null;
+            }
+
+            var reason = end.Failure is { } lost ? ConnectionFailure.Reason(lost) : $"{Name} gave no reason";
+            lostAt = lostAt == 0 ? Stopwatch.GetTimestamp() : lostAt;
+            failures += end.IsUnreachable ? 0 : 1;
+            if (end.IsRefused || failures == SourceResult.MaxFailures || (retryTimeout != Timeout.InfiniteTimeSpan && Stopwatch.GetElapsedTime(lostAt) > retryTimeout))
+            {
+                throw new WorkException(reason);
+            }
+
+            progress?.Report($"waiting for {Name}: {reason}");
+        }
+    }
+}

@@ -1,0 +1,96 @@
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
+using Pryvd.Hosting;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Replaces the home of a stopped instance with restored data that lies next to it, and rolls that back. Both operations can be
+/// repeated after a crash at any point.
+/// </summary>
+internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
+{
+    /// <param name="job">The job that fetched the data.</param>
+    /// <param name="now">The cluster time.</param>
+    /// <exception cref="IOException">A disk operation failed, or the data is missing.</exception>
+    public void Put(Assignment assignment, long job, DateTimeOffset now) => Exchange(assignment, job, now, isEmpty: false);
+
+    private void Exchange(Assignment assignment, long job, DateTimeOffset now, bool isEmpty)
+    {
+        var (home, restored, previous) = Folders(assignment, job);
+        if (!Directory.Exists(restored))
+        {
+            // Either this is a repetition, or the node has returned with a disk from before the copy was fetched.
+            var isExchanged = HomeMarker.Read(home) is { } present
+                && present.IsHomeOf(assignment)
+                && (isEmpty || Directory.Exists(previous) || present.ReplacedAt is not null);
+            if (!isExchanged)
+            {
+                throw new IOException($"The fetched copy {restored} is gone, and {home} does not have its data.");
+            }
+
+            return;
+        }
+
+        // The backup was taken while writes were frozen, so it needs a thaw, even if the instance starts much later.
+        new PendingThaws(paths).Write(assignment.Instance);
+
+        // A new marker makes the copy this instance's current data. An empty home contains no removed users.
+        (isEmpty ? HomeMarker.Create(clusterId, assignment, now) : HomeMarker.ForRestoredCopy(clusterId, assignment, now, HomeMarker.Read(restored))).Write(restored);
+        DurableFile.FlushAll(restored);
+        if (Directory.Exists(home))
+        {
+            // Only a current home has the data of this moment. Older data is dated by its files.
+            var nowMs = now.ToUnixTimeMilliseconds();
+            var timeMs = HomeMarker.TryRead(home)?.IsHomeOf(assignment) == true ? nowMs : 0;
+            CopyStore.Retire(home, previous, new RetentionTerms(CopyReason.Replaced, nowMs + CopyPolicy.DefaultRetentionMs, timeMs));
+        }
+
+        CopyStore.Rename(restored, home);
+    }
+
+    /// <summary>Gives a follower an empty home. Its previous data is retained as after <see cref="Put"/>.</summary>
+    /// <exception cref="IOException">A disk operation failed.</exception>
+    public void Empty(Assignment assignment, long job, DateTimeOffset now)
+    {
+        var (_, restored, previous) = Folders(assignment, job);
+        if (!Directory.Exists(previous))
+        {
+            DurableFile.CreateFolder(restored);
+        }
+
+        Exchange(assignment, job, now, isEmpty: true);
+        UserAccount.ChownToComponentUser(paths.Home(assignment.Instance), assignment.Spec);
+    }
+
+    /// <summary>
+    /// Makes the previous data the home again. The restored data is retained for a while, because the instance ran on it and
+    /// users may have written to it.
+    /// </summary>
+    /// <returns>The folder with the restored data, or null if that data never replaced the home.</returns>
+    /// <exception cref="IOException">A disk operation failed.</exception>
+    public string? RollBack(Assignment assignment, long job, DateTimeOffset now)
+    {
+        var (home, restored, previous) = Folders(assignment, job);
+        if (Directory.Exists(previous))
+        {
+            if (Directory.Exists(home))
+            {
+                var until = now.AddMilliseconds(CopyPolicy.DefaultRetentionMs);
+                (HomeMarker.Read(home) is { } tried ? tried with { KeptUntil = until } : null)?.Write(home);
+                CopyStore.Rename(home, restored);
+            }
+
+            CopyStore.Rename(previous, home);
+            (HomeMarker.TryRead(home) is { } marker ? marker with { KeptUntil = null, IsReturned = true } : null)?.Write(home);
+            DurableFile.Flush(Path.GetDirectoryName(home)!);
+        }
+
+        return HomeMarker.TryRead(restored)?.KeptUntil is null ? null : CopyStore.PutAside(restored, home);
+    }
+
+    private (string Home, string Restored, string Former) Folders(Assignment assignment, long job) =>
+        (paths.Home(assignment.Instance), paths.Staging(assignment.Instance, job), paths.MovedAway(assignment.Instance, job));
+}

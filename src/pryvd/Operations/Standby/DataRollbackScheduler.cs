@@ -1,0 +1,112 @@
+using System.Globalization;
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+
+namespace Pryvd.Operations;
+
+/// <summary>
+/// After a failed update, instances with <c>rollback: data</c> get their pre-update data back together with the previous version
+/// (S8). The planner leaves them unchanged until a job has restored the data, so that the previous version never runs on the
+/// newer data.
+/// </summary>
+public static class DataRollbackScheduler
+{
+    private const string Failed = "failed_version";
+    private const string ForVersion = "for_version";
+
+    /// <summary>Delay after a job that could not restore the data, for example because a disk was full.</summary>
+    private const long RetryMs = 600_000;
+
+    /// <summary>Until 0.6: whether data is still to come back after a rollback that was decided while a node had 0.4.</summary>
+    /// <param name="state">Of the cluster.</param>
+    /// <param name="component">To whose former version it goes back.</param>
+    /// <param name="assignment">The instance.</param>
+    /// <param name="copy">What its standby is like.</param>
+    public static bool IsDue(ClusterState state, Component component, Assignment assignment, StandbyCopy? copy) =>
+        assignment.Rollback == RollbackData.None && component.Update.Failed is > 0 and var failed && assignment is { Wanted: true, Spec.EffectiveUpdatePolicy.RollsBackData: true } && assignment.SpecVersion == failed
+        && copy?.PreUpdate is { } preUpdate && (DataRollbacks.AreRecorded(state) ? preUpdate.Version == failed : preUpdate.Version <= failed) && state.Running.Versions.Find(component.Name, preUpdate.Version) is not { Fate: VersionOutcome.Ran }
+        && !JobsOf(state, assignment).Any(job => job[Failed] == Text(failed) && job.State is JobState.Done or JobState.Cancelled);
+
+    /// <summary>Returns the restore jobs to start now.</summary>
+    public static IEnumerable<Job> Due(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs) =>
+        RecordedDue(state, copyOf, nowMs).Concat(UnrecordedDue(state, copyOf, nowMs));
+
+    /// <summary>The node and time of the copy from before the update; null if none is known.</summary>
+    /// <param name="reported">What nodes report. It is used for a copy that was made while a node had 0.4.</param>
+    public static (NodeId Node, long MomentMs)? CopyOf(ClusterState state, Assignment assignment, StandbyCopy? reported)
+    {
+        if (assignment.Rollback.Copy is { } copy)
+        {
+            return copy.FirstVersion > assignment.Rollback.ReturnTo ? (copy.Node, copy.MomentMs) : null;
+        }
+
+        return reported?.PreUpdate is { } preUpdate && (assignment.Rollback.ReturnTo == 0 || IsUnrecordedCopy(state, assignment, preUpdate))
+            ? (assignment.Standby ?? assignment.Node, preUpdate.SnapshotTimeMs)
+            : null;
+    }
+
+    /// <summary>Why the copy cannot be brought back now; null if it can.</summary>
+    public static string? Obstacle(ClusterState state, Assignment assignment, StandbyCopy? reported)
+    {
+        if (CopyOf(state, assignment, reported) is not { } copy)
+        {
+            return "there is no copy from before the update, or the data has been replaced since";
+        }
+
+        var node = state.Nodes.Find(copy.Node);
+        return node is { IsRemoved: false, IsUnresponsive: false } ? null : $"node {node?.Name ?? copy.Node.Value}, which has the copy, is down";
+    }
+
+    /// <summary>The last job that failed to bring the data back for the present version, or was cancelled.</summary>
+    public static Job? LastFailure(ClusterState state, Component component, Assignment assignment) =>
+        JobsOf(state, assignment).LastOrDefault() is { State: JobState.Failed or JobState.Cancelled } job
+        && job[ForVersion] == Text(component.Version) ? job : null;
+
+    /// <summary>
+    /// Until 0.6: whether a reported copy lies exactly between the version that comes back and the one that wrote the data. A
+    /// node may also report a copy from before some earlier update.
+    /// </summary>
+    private static bool IsUnrecordedCopy(ClusterState state, Assignment assignment, PreUpdateSnapshot preUpdate) =>
+        preUpdate.Version == DataRollbacks.DataVersionOf(assignment)
+        && preUpdate.SnapshotTimeMs >= assignment.History.ReplacedMs
+        && state.Running.Versions.Find(assignment.Instance.Component, assignment.Rollback.ReturnTo) is { } target
+        && DataRollbacks.RunsSame(state, preUpdate.Version - 1, target.Spec);
+
+    private static IEnumerable<Job> RecordedDue(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs)
+    {
+        foreach (var assignment in state.Running.Assignments.All.Where(item => item.Rollback.ReturnTo > 0))
+        {
+            var component = state.Running.Components[assignment.Instance.Component];
+            var isWanted = component is { Deleting: false, Update.IsPaused: false } && component.Spec.Has(assignment.Instance);
+            var isPossible = state.Nodes.Find(assignment.Node) is { IsRemoved: false, IsUnresponsive: false }
+                && JobRules.OpenJobOn(state, assignment.Instance) is null
+                && Obstacle(state, assignment, copyOf(assignment)) is null;
+            var retryAtMs = LastFailure(state, component, assignment) is { } failure ? state.PastMs(failure.ChangedMs) + RetryMs : 0;
+            if (isWanted && isPossible && nowMs >= retryAtMs)
+            {
+                yield return RestoreJob.Create([assignment.Instance], RestoreJob.PreUpdate, isTest: false).With(ForVersion, Text(component.Version));
+            }
+        }
+    }
+
+    private static IEnumerable<Job> UnrecordedDue(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs) =>
+        from component in state.Running.Components.Values
+        where component.Update.Failed > 0 && !component.Deleting
+        from assignment in state.Running.Assignments.ForComponent(component.Name)
+        where IsDue(state, component, assignment, copyOf(assignment)) && !JobsOf(state, assignment).Any(job => job.IsOpen || (job[Failed] == Text(component.Update.Failed) && nowMs < state.PastMs(job.ChangedMs) + RetryMs))
+        select RestoreJob.Create([assignment.Instance], RestoreJob.PreUpdate, isTest: false).With(Failed, Text(component.Update.Failed));
+
+    /// <summary>Returns the last job that failed to roll back the instance's data, or null if none failed.</summary>
+    public static Job? LastFailedJob(ClusterState state, Component component, Assignment assignment) =>
+        JobsOf(state, assignment).LastOrDefault(job => job.State == JobState.Failed && job[Failed] == Text(component.Update.Failed));
+
+    private static IEnumerable<Job> JobsOf(ClusterState state, Assignment assignment)
+    {
+        var subject = JobRules.SubjectOf(assignment.Instance);
+        return state.Jobs.Values.Where(job => job.Subjects.Contains(subject));
+    }
+
+    private static string Text(long version) => version.ToString(CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,228 @@
+using System.Text;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+using Pryvd.Guard.Native;
+using Pryvd.Hosting;
+using Pryvd.Rpc;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Tracks what has changed at the source since a tree last matched it. The lists are sorted and have one record per file and
+/// folder. Records end with a null byte, because names may contain any other character. If little has changed, rsync is
+/// restricted to those names.
+/// </summary>
+internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder, IHomeSource source)
+{
+    /// <summary>With more changed names than this, a full scan is faster.</summary>
+    private const int MaxNames = 4_000;
+
+    private const int BufferBytes = 64 << 10;
+
+    /// <summary>Maximum total size of the names that are kept in memory.</summary>
+    private const int MaxNameBytes = 4 << 20;
+
+    // Lists the local files, and those among them that are not in the source's list because they existed there only during the
+    // copy.
+    private const string ScanScript = """
+        cd "$1"
+        find . -mindepth 1 ! -path ./.pryvd-home -printf '%p\0' | sort -z >"$2/here"
+        cut -z -d ' ' -f 3- "$2/before" | sort -z | comm -z -23 "$2/here" - >"$2/more"
+        """;
+
+    // Collects all names that are new, deleted or changed, plus the other hard links of the same files, because rsync links only
+    // files that it sees together. Rsync skips a file with the same size and time, so each one gets a time that no source file
+    // has. Rsync also writes through all hard links of a file, although they may be separate files by now, so only one link is
+    // kept.
+    private const string MarkScript = """
+        cd "$1"
+        if [ "$3" != all ]; then
+          comm -z -3 "$2/before" "$2/now" | sed -z 's/^\t//' >"$2/changed"
+          cut -z -d ' ' -f 1 "$2/changed" | sort -z -u | join -z -t ' ' - "$2/now" | cat - "$2/changed" | cut -z -d ' ' -f 3- | cat - "$2/more" | sort -z -u >"$2/names"
+        else
+          cp "$2/here" "$2/names"
+        fi
+        comm -z -12 "$2/here" "$2/names" >"$2/again"
+        xargs -0 -r -a "$2/again" sh -c 'exec find "$@" -maxdepth 0 -type f "(" -links +1 -delete -o -exec touch -c -h -d @987654.321 {} + ")"' sh
+        """;
+
+    private static readonly byte[] Marker = Encoding.UTF8.GetBytes($"./{HomeMarker.FileName}\0");
+
+    private static readonly TimeSpan ScriptTimeout = TimeSpan.FromHours(12);
+
+    /// <summary>Whether there is a list of the tree's content as of its last copy.</summary>
+    private bool _hasBaseline;
+
+    /// <summary>Whether an earlier round changed the tree but did not finish. One full scan is needed then.</summary>
+    private bool _isInterrupted;
+
+    /// <summary>Path of the source's latest file list.</summary>
+    public string CurrentList => $"{folder.Work}/now";
+
+    private string PreviousList => $"{folder.Work}/before";
+
+    /// <summary>The names that were marked last, encoded with one character per byte.</summary>
+    public IReadOnlySet<string> Marked { get; private set; } = new HashSet<string>();
+
+    /// <summary>The names that have changed since the previous round. Files from the initial copy are not included.</summary>
+    public HashSet<string> Changing { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The value for <see cref="HomeCopy.IncludeFile"/>.</summary>
+    public string? IncludeFile { get; private set; }
+
+    /// <summary>Fetches the source's file list.</summary>
+    /// <exception cref="WorkException">The list cannot be fetched.</exception>
+    public async Task ListAsync(CancellationToken cancel)
+    {
+        var end = await source.ConnectAsync(HomeSourceCommands.Entries, Stream.Null, File.Create(CurrentList), cancel);
+        cancel.ThrowIfCancellationRequested();
+        if (end.Exit is not { ExitCode: 0 })
+        {
+            throw new WorkException(end.Failure is { } lost ? ConnectionFailure.Reason(lost) : $"the files of the home on {source.Name} could not be listed: {end.Exit?.LastWords}");
+        }
+
+        FrozenHome.RemoveTrailer(CurrentList, source.Name, isLive: true);
+    }
+
+    /// <summary>Size of the list on which the last copy was based.</summary>
+    public long ListBytes => new FileInfo(PreviousList).Length;
+
+    /// <summary>Whether the source's latest list equals the one on which the last copy was based.</summary>
+    public bool IsUnchangedSinceCopy() => AreSame(CurrentList, PreviousList);
+
+    /// <summary>Whether the source's latest list equals the list of a tree.</summary>
+    public bool MatchesTree(string tree) => File.Exists(folder.FilesOf(tree)) && AreSame(CurrentList, folder.FilesOf(tree));
+
+    /// <summary>
+    /// Prepares a tree for a round. A new tree starts as a copy of the complete one, which takes no extra space if the file
+    /// system supports reflinks.
+    /// </summary>
+    public async Task PrepareAsync(string tree, CancellationToken cancel)
+    {
+        _isInterrupted = await Task.Run(() => folder.Open(tree), cancel);
+        if (!File.Exists(folder.FilesOf(tree)))
+        {
+            File.Delete(CheckedList(folder, tree));
+        }
+
+        if (!File.Exists(folder.FilesOf(tree)) && folder.Complete is { } complete)
+        {
+            await Task.Run(() => CopyStore.Delete(folder.TreeOf(tree)), cancel);
+            await LocalCopy.CopyAsync(driver, folder.TreeOf(complete.Tree), folder.TreeOf(tree), cancel);
+            if (File.Exists(folder.FilesOf(complete.Tree)))
+            {
+                File.Copy(folder.FilesOf(complete.Tree), folder.FilesOf(tree));
+            }
+        }
+
+        DurableFile.CreateFolder(folder.TreeOf(tree));
+        _hasBaseline = File.Exists(folder.FilesOf(tree));
+        File.Copy(_hasBaseline ? folder.FilesOf(tree) : NullDevice.Path, PreviousList, overwrite: true);
+        await RunAsync(ScanScript, [folder.TreeOf(tree), folder.Work], cancel);
+        if (_isInterrupted)
+        {
+            await AppendAsync($"{folder.Work}/more", await File.ReadAllBytesAsync(folder.TouchedOf(tree), cancel), cancel);
+        }
+    }
+
+    /// <summary>Marks the changed files for the next pass.</summary>
+    /// <exception cref="WorkException">The changed files could not be determined.</exception>
+    public async Task MarkChangedAsync(string tree, CancellationToken cancel)
+    {
+        await RunAsync(MarkScript, [folder.TreeOf(tree), folder.Work, _hasBaseline ? "" : "all"], cancel);
+        var names = await File.ReadAllBytesAsync($"{folder.Work}/names", cancel);
+        IncludeFile = _hasBaseline && !_isInterrupted && names.AsSpan().Count((byte)0) <= MaxNames ? $"{folder.Work}/only" : null;
+        if (IncludeFile is not null)
+        {
+            // The marker is not in any list, but must be copied because it identifies the data's owner.
+            await File.WriteAllBytesAsync(IncludeFile, NamePatterns.Build([.. names, .. Marker]), cancel);
+        }
+
+        await AppendAsync(folder.TouchedOf(tree), names, cancel);
+        Marked = names.Length > MaxNameBytes ? new HashSet<string>() : Encoding.Latin1.GetString(names).Split('\0', StringSplitOptions.RemoveEmptyEntries).ToHashSet(StringComparer.Ordinal);
+        if (_hasBaseline)
+        {
+            Changing.UnionWith(Marked);
+        }
+    }
+
+    /// <summary>Makes the current list the baseline after a complete pass.</summary>
+    public async Task CommitListAsync(string tree, CancellationToken cancel)
+    {
+        File.Move(CurrentList, PreviousList, overwrite: true);
+        (_hasBaseline, _isInterrupted) = (true, false);
+        await RunAsync(ScanScript, [folder.TreeOf(tree), folder.Work], cancel);
+    }
+
+    /// <summary>The file in which <see cref="ContentCheck"/> lists the verified files of a tree.</summary>
+    public static string CheckedList(StandbyFolder standby, string tree) => $"{standby.Work}/{tree}.checked";
+
+    /// <summary>
+    /// Verifies the files that the source has not changed since the last list. If the source does not answer any more, the tree
+    /// counts unverified: it may hold the last writes of a machine that has just gone down. A later round verifies it.
+    /// </summary>
+    /// <exception cref="WorkException">The tree differs. The next round repairs it.</exception>
+    public async Task CheckAsync(string tree, CancellationToken cancel)
+    {
+        var check = new ContentCheck(driver, folder.TreeOf(tree), CheckedList(folder, tree), new SourceReader(source, progress: null));
+        try
+        {
+            if (!await check.FetchAsync(CurrentList, isLive: true, TimeSpan.Zero, cancel))
+            {
+                return;
+            }
+        }
+        catch (WorkException)
+        {
+            return;
+        }
+
+        (await check.CompareAsync(cancel)).RequireEqual(source.Name);
+    }
+
+    /// <summary>Records that the tree is complete and flushed to disk.</summary>
+    public void Finish(string tree)
+    {
+        DurableFile.Flush(CurrentList);
+        File.Move(CurrentList, folder.FilesOf(tree), overwrite: true);
+        File.Delete(folder.TouchedOf(tree));
+        DurableFile.Flush(folder.Path);
+    }
+
+    private async Task RunAsync(string script, string[] arguments, CancellationToken cancel)
+    {
+        var command = new BoundedCommand(["/bin/sh", "-ec", script, "sh", .. arguments], new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C", ["TMPDIR"] = folder.Work }, "/")
+        {
+            Driver = driver, Timeout = ScriptTimeout, MaxOutput = 500, IncludesStderr = true,
+        };
+        if (await command.RunAsync(cancel) is { ExitCode: not 0 } failed)
+        {
+            throw new WorkException($"the copied files in {folder.Path} could not be compared: {failed.Output.Trim()}");
+        }
+    }
+
+    private static async Task AppendAsync(string file, byte[] content, CancellationToken cancel)
+    {
+        await using var to = new FileStream(file, FileMode.Append);
+        await to.WriteAsync(content, cancel);
+    }
+
+    private static bool AreSame(string one, string other)
+    {
+        using var a = File.OpenRead(one);
+        using var b = File.OpenRead(other);
+        var (x, y) = (new byte[BufferBytes], new byte[BufferBytes]);
+        for (var isSame = a.Length == b.Length; isSame; isSame = x.AsSpan().SequenceEqual(y))
+        {
+            if (a.ReadAtLeast(x, x.Length, throwOnEndOfStream: false) == 0)
+            {
+                return true;
+            }
+
+            _ = b.ReadAtLeast(y, y.Length, throwOnEndOfStream: false);
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,245 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Pryv.Internal.V1;
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+using Pryvd.Commands;
+using Pryvd.Hosting;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+using Pryvd.Rpc;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Runs rounds to maintain the standbys that this node's copy of the state assigns to it (S8). Rounds are not replicated: the
+/// leader learns the snapshot time from this node's reports.
+/// </summary>
+internal sealed class StandbyScheduler(AgentContext context)
+{
+    /// <summary>
+    /// The lock key for the instance itself, as opposed to one of its users. It is held by a round, or by work that uses the
+    /// standby.
+    /// </summary>
+    public const string LockKey = "";
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The latest round of each instance, with the timestamp of its start.</summary>
+    private readonly Dictionary<InstanceId, (long Began, Task<RoundEnd> Round)> _rounds = [];
+
+    /// <summary>
+    /// The cluster time at which each standby was assigned to this node, for those assigned while this loop was running. A copy
+    /// left from an earlier assignment may be very old and is ignored.
+    /// </summary>
+    private readonly ConcurrentDictionary<InstanceId, long> _since = new();
+
+    private ClusterState State => context.Session.Store.Read().State;
+
+    private AgentPaths Paths => context.Self.Paths;
+
+    /// <summary>Runs until cancelled. An interrupted round leaves the complete copy unchanged.</summary>
+    public async Task RunAsync(CancellationToken cancel)
+    {
+        for (HashSet<InstanceId>? previous = null; ;)
+        {
+            var state = State;
+            var standbys = state.Running.Assignments.All.Where(assignment => assignment.Standby == context.Self.Node).ToList();
+            foreach (var assignment in standbys)
+            {
+                // Until 0.6: from command set 5 on, the term of a copy shows that it is stale.
+                if (previous?.Contains(assignment.Instance) == false && state.Cluster is not { ClusterVersion: >= CommandVersions.Fifth })
+                {
+                    _since[assignment.Instance] = context.Session.Time.NowMs;
+                    Report(assignment.Instance, "");
+                }
+                else if (previous?.Contains(assignment.Instance) != true)
+                {
+                    // Reports the copy that was made before this daemon started, or before the instance was removed for a while.
+                    Report(assignment.Instance, "");
+                }
+            }
+
+            StartRounds(state, standbys, cancel);
+
+            foreach (var assignment in state.Running.Assignments.On(context.Self.Node).Where(assignment => assignment.Spec.EffectiveUpdatePolicy.RollsBackData))
+            {
+                ReportLocalStandby(assignment.Instance);
+            }
+
+            previous = [.. standbys.Select(assignment => assignment.Instance)];
+            await Task.Delay(PollInterval, cancel);
+        }
+    }
+
+    /// <summary>An instance that moved here may have had its standby on this node, including a pre-update copy.</summary>
+    private void ReportLocalStandby(InstanceId instance)
+    {
+        if (Directory.Exists(Paths.Standby(instance)))
+        {
+            Report(instance, "");
+        }
+        else
+        {
+            context.Standbys.Remove(instance);
+        }
+    }
+
+    private void StartRounds(ClusterState state, List<Assignment> standbys, CancellationToken cancel)
+    {
+        foreach (var assignment in standbys.Where(IsIdle))
+        {
+            if (context.Standbys.TakeLastRoundRequest(assignment.Instance) is { } request)
+            {
+                Start(assignment, request, cancel);
+            }
+        }
+
+        var due = standbys.Where(IsIdle).Select(assignment => DueRoundOf(state, assignment)).OfType<DueRound>();
+        var running = _rounds.Values.Count(latest => !latest.Round.IsCompleted);
+        foreach (var round in StandbySchedule.Choose(due, running).ToList())
+        {
+            Start(round.Assignment, lastRound: null, cancel);
+        }
+    }
+
+    private bool IsIdle(Assignment assignment) => !_rounds.TryGetValue(assignment.Instance, out var latest) || latest.Round.IsCompleted;
+
+    private RoundEnd LatestEnd(InstanceId instance) =>
+        _rounds.TryGetValue(instance, out var latest) && latest.Round.IsCompletedSuccessfully ? latest.Round.Result : default;
+
+    private DueRound? DueRoundOf(ClusterState state, Assignment assignment)
+    {
+        var copy = context.Standbys.Find(assignment.Instance);
+        var isUrgent = context.Standbys.IsRoundRequested(assignment.Instance) || StandbySchedule.IsAwaitedByUpdate(state, assignment, copy)
+            || StandbySchedule.IsAwaitedByFailover(state, assignment, copy);
+        var interval = isUrgent ? PollInterval : TimeSpan.FromMilliseconds(Standbys.IntervalMs(state.Settings, assignment.Spec));
+        if (interval == TimeSpan.Zero)
+        {
+            return null;
+        }
+
+        var end = LatestEnd(assignment.Instance);
+        var isDue = !_rounds.TryGetValue(assignment.Instance, out var latest)
+            || (Stopwatch.GetElapsedTime(latest.Began) >= interval
+                && Stopwatch.GetElapsedTime(end.Timestamp) >= StandbySchedule.Backoff(interval, end.Failures));
+        return isDue && StandbySchedule.MayCopy(state, assignment) ? new DueRound(assignment, copy?.SnapshotTimeMs ?? 0, isUrgent) : null;
+    }
+
+    /// <param name="lastRound">The request of a node that is shutting down; null for a regular round.</param>
+    private void Start(Assignment assignment, TaskCompletionSource<string>? lastRound, CancellationToken cancel)
+    {
+        var failures = LatestEnd(assignment.Instance).Failures;
+        _rounds[assignment.Instance] = (Stopwatch.GetTimestamp(), Task.Run(RunRoundAsync, cancel));
+
+        async Task<RoundEnd> RunRoundAsync()
+        {
+            var error = "the round was interrupted";
+            try
+            {
+                error = await TryRoundAsync(assignment.Instance, isLast: lastRound is not null, cancel);
+                return new RoundEnd(Stopwatch.GetTimestamp(), error.Length == 0 ? 0 : failures + 1);
+            }
+            finally
+            {
+                lastRound?.TrySetResult(error);
+            }
+        }
+    }
+
+    /// <summary>What fails is tried again with the next round. Each problem is logged once.</summary>
+    /// <param name="isLast">The home is shutting down, so it counts as dead, and no job will continue there.</param>
+    /// <returns>The error; empty if there was none.</returns>
+    private async Task<string> TryRoundAsync(InstanceId instance, bool isLast, CancellationToken cancel)
+    {
+        var error = "";
+        try
+        {
+            using var instanceLock = await context.UserLocks.EnterAsync(instance, LockKey, cancel);
+            var state = State;
+            var assignment = state.Running.Assignments.Find(instance);
+            if (assignment is null || assignment.Standby != context.Self.Node || (!isLast && !StandbySchedule.MayCopy(state, assignment)))
+            {
+                return "";
+            }
+
+            await RoundAsync(state, assignment, cancel);
+        }
+        catch (Exception failure) when (failure is WorkException or IOException or UnauthorizedAccessException or DriverException or RpcException or OperationCanceledException && !cancel.IsCancellationRequested)
+        {
+            error = failure is RpcException rpc ? ConnectionFailure.Reason(rpc) : failure.Message;
+        }
+
+        if (error.Length > 0 && context.Standbys.Find(instance)?.Error != error)
+        {
+            context.Session.Context.Logger.LogWarning("The standby of {Instance} is not up to date: {Problem}", instance, error);
+        }
+
+        Report(instance, error);
+        return error;
+    }
+
+    private void Report(InstanceId instance, string error)
+    {
+        var folder = new StandbyFolder(Paths.Standby(instance));
+        var complete = folder.Complete is { } recorded && recorded.MomentMs >= _since.GetValueOrDefault(instance) ? recorded : null;
+
+        // After a failover to this node, the pre-update copy is all that the folder has.
+        var preUpdate = folder.Complete is null ? folder.Kept : complete?.Kept;
+        context.Standbys.Put(instance, new StandbyCopy(complete?.MomentMs ?? 0, complete?.HeldMs ?? 0, error) { Lineage = complete?.Lineage ?? 0, Term = complete?.Term ?? 0, PreUpdate = preUpdate is { } kept ? new PreUpdateSnapshot(kept.Version, kept.MomentMs) : null });
+    }
+
+    private async Task RoundAsync(ClusterState state, Assignment assignment, CancellationToken cancel)
+    {
+        var (folder, home) = (new StandbyFolder(Paths.Standby(assignment.Instance)), state.Nodes.Find(assignment.Node)!);
+        if (folder.Complete is { Job: > 0 and var job } && CopyPolicy.IsJobOver(state, job))
+        {
+            folder.Release();
+        }
+
+        if (folder.Kept is { } preUpdate
+            && CopyPolicy.HasPreUpdateCopyExpired(state, assignment.Instance, context.Self.Node, preUpdate.MomentMs, context.Session.Time.NowMs))
+        {
+            folder.ReleasePreUpdateCopy();
+        }
+
+        // A round that starts after a stop has all writes up to that stop, even if this node's clock is slightly behind.
+        var stoppedAtMs = StandbySchedule.StoppedAtMs(state, assignment);
+        long NowMs() => Math.Max(context.Session.Time.NowMs, stoppedAtMs ?? 0);
+        var source = new HomeSource(context.Session, home, what => new StreamOpening { What = what.StartsWith(StandbyStream.Prefix, StringComparison.Ordinal) ? what : StandbyStream.Prefix + what, Replica = $"{assignment.Instance}", TimeMs = NowMs() });
+        using var progress = new CopyProgress($"{folder.Path}/log", TimeProvider.System);
+        if (!Directory.Exists(folder.Path))
+        {
+            DurableFile.CreateFolder(Paths.Homes);
+            await CopySpaceCheck.RequireAsync(new SourceReader(source, progress), Paths.Homes, copies: 2, cancel);
+        }
+
+        var isRequested = context.Standbys.IsRoundRequested(assignment.Instance);
+        await new StandbyRound(context.Driver, folder, source, progress, NowMs, StandbySchedule.MaxHold(state, isRunning: stoppedAtMs is null))
+        {
+            IsForced = isRequested,
+            History = assignment.History,
+            ReportWarning = message => context.Session.Context.Logger.LogInformation("{Instance}: {Said}", assignment.Instance, message),
+        }.RunAsync(cancel);
+        if (isRequested)
+        {
+            context.Standbys.CompleteRound(assignment.Instance);
+        }
+
+        if (StandbySchedule.VersionToKeep(state, assignment, context.Standbys.Find(assignment.Instance)?.PreUpdate) is { } version)
+        {
+            folder.KeepPreUpdateCopy(version, hasRun: StandbySchedule.ReplacesKeptCopy(state, assignment));
+
+            // A failover uses up the complete tree. The next round makes that another tree than the kept one.
+            context.Standbys.RequestRounds(assignment.Instance, rounds: 1);
+        }
+    }
+
+    /// <param name="Failures">The number of rounds in a row that have failed.</param>
+    private readonly record struct RoundEnd(long Timestamp, int Failures);
+}

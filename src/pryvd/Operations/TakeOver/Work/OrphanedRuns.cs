@@ -1,0 +1,60 @@
+using Pryvd.Agent.Drivers;
+using Pryvd.Guard;
+using Pryvd.Hosting;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// The processes of an instance that the guard still runs after the node's daemon has died. The home is closed, so a later daemon
+/// does not start them again.
+/// </summary>
+/// <param name="data">The node's data folder.</param>
+internal sealed class OrphanedRuns(string data, InstanceId instance)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Stops the processes and waits for them to exit.</summary>
+    /// <returns>False if a daemon is running, because it may be starting the instance.</returns>
+    /// <exception cref="DriverException">The guard does not answer.</exception>
+    public async Task<bool> StopAsync()
+    {
+        if (IsDaemonRunning())
+        {
+            return false;
+        }
+
+        if (!Directory.Exists(GuardFolder.In(data).Path))
+        {
+            return true;
+        }
+
+        await using var driver = new GuardDriver(data);
+        for (var stopRequested = new HashSet<long>(); ; await Task.Delay(PollInterval))
+        {
+            var runs = (await driver.ListAsync(CancellationToken.None)).Where(run => run.Instance.Parent == instance && run.End is null).ToList();
+            if (runs.Count == 0)
+            {
+                return true;
+            }
+
+            foreach (var run in runs.Where(run => stopRequested.Add(run.Run)))
+            {
+                await driver.StopAsync(run.Instance, run.Run, run.Stop ?? StopPolicy.Default, CancellationToken.None);
+            }
+        }
+    }
+
+    private bool IsDaemonRunning()
+    {
+        try
+        {
+            using var free = DataFolderLock.Acquire(data);
+            return false;
+        }
+        catch (StartupException)
+        {
+            return true;
+        }
+    }
+}

@@ -1,0 +1,55 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Pryvd.Hosting;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// The progress of a take-over. It is written to disk before each step, so that a later process can restore the project.
+/// </summary>
+/// <param name="Project">The compose project name.</param>
+/// <param name="Component">The component that replaces the project.</param>
+/// <param name="Engine">Socket of the engine that runs the project.</param>
+internal sealed partial record TakeOverJournal(string Project, string Component, string Engine, TakeOverStage Stage, IReadOnlyList<ProjectContainer> Containers)
+{
+    /// <summary>The folder in which compose was started, or empty if unknown.</summary>
+    [JsonIgnore]
+    public string Folder => Containers.Select(container => container.Folder).FirstOrDefault(folder => folder?.Length > 0) ?? "";
+
+    /// <exception cref="IOException">The journal cannot be read.</exception>
+    public static TakeOverJournal Read(string path)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(File.ReadAllBytes(path), TakeOverJsonContext.Default.TakeOverJournal) ?? throw new JsonException("it is empty");
+        }
+        catch (JsonException failure)
+        {
+            throw new IOException($"{path} cannot be read: {failure.Message} Check with 'docker ps -a' whether the project named in it is running, start it if not, and delete the file.");
+        }
+    }
+
+    /// <exception cref="IOException">A disk operation failed.</exception>
+    public void Write(string path) => DurableFile.Write(path, JsonSerializer.SerializeToUtf8Bytes(this, TakeOverJsonContext.Default.TakeOverJournal), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+
+    [JsonSerializable(typeof(TakeOverJournal))]
+    private sealed partial class TakeOverJsonContext : JsonSerializerContext;
+}
+
+internal enum TakeOverStage
+{
+    /// <summary>The project is running, and its data is being copied.</summary>
+    Copying,
+
+    /// <summary>Some of the project's containers may have stopped. The cluster has the component, whose home is closed.</summary>
+    Stopping,
+
+    /// <summary>The cluster may run the component.</summary>
+    Starting,
+
+    /// <summary>The project runs again, and the cluster may still have the component.</summary>
+    Leaving,
+
+    /// <summary>The project runs, and the cluster may have the component, whose home is closed.</summary>
+    Preparing,
+}

@@ -1,0 +1,49 @@
+using System.ComponentModel;
+using Microsoft.Extensions.Logging;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Finishes a take-over whose process has died. Like the take-over itself, this runs in a separate process, which any later
+/// daemon can start again.
+/// </summary>
+internal sealed class TakeOverRecovery(AgentContext context)
+{
+    /// <summary>The hidden command that does the recovery.</summary>
+    public const string Verb = "take-over-end";
+
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromDays(1);
+
+    private readonly TakeOverFolder _folder = new(context.Self.Paths.Data);
+    private Task _recovery = Task.CompletedTask;
+
+    public void Poll(CancellationToken cancel)
+    {
+        if (_recovery.IsCompleted)
+        {
+            _recovery = Task.Run(() => RecoverAsync(cancel), cancel);
+        }
+    }
+
+    private async Task RecoverAsync(CancellationToken cancel)
+    {
+        try
+        {
+            if (!_folder.IsAbandoned())
+            {
+                return;
+            }
+
+            context.Session.Context.Logger.LogWarning("A take-over of a compose project was interrupted and is now being completed or rolled back; the steps are in {Log}", _folder.Log);
+            var environment = new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["HOME"] = "/root", ["DOTNET_ROOT"] = Environment.GetEnvironmentVariable("DOTNET_ROOT") ?? "" };
+            string[] command = [.. GuardLauncher.OwnCommand, Verb, "--socket", context.Self.Socket];
+            _ = await new BoundedCommand(command, environment, "/") { Driver = context.Driver, Timeout = RecoveryTimeout }.RunAsync(cancel);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or DriverException or Win32Exception)
+        {
+            context.Session.Context.Logger.LogWarning("The interrupted take-over of a compose project will be retried: {Reason}", failure.Message);
+        }
+    }
+}

@@ -1,0 +1,145 @@
+using System.Text;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Pryv.Internal.V1;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Users;
+using Pryvd.Store;
+using Pryvd.Rpc;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Maintains the read replicas of users' data in the instances on this node (S4), by repeatedly fetching the changes of one
+/// replica after another. Started replicas are recorded on disk, so that one that is no longer wanted is deleted even after a
+/// restart.
+/// </summary>
+internal sealed class UserReplicator(AgentContext context, LocalStore local)
+{
+    private const string Key = "user_replicas";
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
+
+    private readonly UserHooks _hooks = new(context);
+
+    /// <summary>The cursor of each replica. It is valid only while the replica's origin is unchanged.</summary>
+    private readonly Dictionary<string, (string Origin, string Mark)> _cursors = new(StringComparer.Ordinal);
+
+    private readonly Dictionary<string, string> _lastErrors = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, UserReplica> _started = Read(local);
+
+    private ClusterState State => context.Session.Store.Read().State;
+
+    public PeriodicTask Periodic => new("the replication of user data", PollInterval, RunOnceAsync);
+
+    private async Task RunOnceAsync(CancellationToken cancel)
+    {
+        foreach (var replica in State.UserReplicas.Count == 0 ? [] : State.UserReplicas.All.Where(IsHere))
+        {
+            await TryAsync(replica, () => SyncAsync(replica, cancel), cancel);
+        }
+
+        foreach (var replica in _started.Values.Where(replica => !IsWanted(replica)).ToList())
+        {
+            await TryAsync(replica, () => DeleteAsync(replica, cancel), cancel);
+        }
+    }
+
+    private bool IsHere(UserReplica replica) => State.Running.Assignments.ServingOf(replica.Instance) is { Wanted: true } assignment && assignment.Node == context.Self.Node;
+
+    private bool IsWanted(UserReplica replica) => State.UserReplicas.Find(replica.Component, replica.Key, replica.To) is not null;
+
+    /// <summary>A job that moves the user, or deletes the copy that a move left here, has exclusive access to the data.</summary>
+    private bool IsMoving(UserReplica replica)
+    {
+        var (user, copy) = (UserEvent.SubjectOf(replica.Component, replica.Key), UserEvent.CopyOf(replica.Instance, replica.Key));
+        return State.Jobs.Values.Any(job => job.IsOpen && (job.Subjects.Contains(user) || job.Subjects.Contains(copy)));
+    }
+
+    private async Task SyncAsync(UserReplica replica, CancellationToken cancel)
+    {
+        using var userLock = await context.UserLocks.EnterAsync(replica.Instance, replica.Name, cancel);
+        if (!IsWanted(replica) || IsMoving(replica) || context.Session.Store.Users.Get(replica.Component, replica.Key) is not { } user || user.Home == replica.To)
+        {
+            return;
+        }
+
+        if (_started.TryAdd(replica.Id, replica))
+        {
+            Write();
+        }
+
+        var lastMoveJob = State.Jobs.Values.LastOrDefault(job => UserMoveJob.Read(job) is { } other && (other.To == replica.Instance || other.From == replica.Instance) && UserName.KeyOf(other.User) == replica.Key)?.Id ?? 0;
+
+        // The name may belong to another user by now, and a restart of the instance or a job's deletion may have changed the
+        // replica.
+        var origin = $"{user.CreatedAt} {user.Instance} {replica.Changed} {lastMoveJob} {State.Running.Assignments.ServingOf(replica.Instance)?.Generation}";
+        var cursor = _cursors.GetValueOrDefault(replica.Id) is { Mark: { } known } last && last.Origin == origin ? known : "";
+        var move = new UserMove(replica.Name, user.Instance, replica.Instance, cursor, IsFinalPass: false) { Part = replica.Part };
+        var opening = new StreamOpening { What = UserMove.ReplicaStream, Replica = replica.Id, Since = cursor };
+        _cursors[replica.Id] = (origin, await new UserImport(context, _hooks, move, _ => opening).RunAsync(cancel));
+    }
+
+    /// <summary>Deletes the replica's data, unless the instance has become the user's home.</summary>
+    private async Task DeleteAsync(UserReplica replica, CancellationToken cancel)
+    {
+        // After a power failure, the local state may predate the user's move to this instance.
+        if (await context.Session.ReadIndexAsync().WaitAsync(cancel) is null)
+        {
+            return;
+        }
+
+        using var userLock = await context.UserLocks.EnterAsync(replica.Instance, replica.Name, cancel);
+        if (IsWanted(replica) || IsMoving(replica))
+        {
+            return;
+        }
+
+        if (IsHere(replica) && context.Session.Store.Users.Get(replica.Component, replica.Key)?.Home != replica.To)
+        {
+            await _hooks.RunLockedAsync(new UserMove(replica.Name, replica.Instance, replica.Instance, "", IsFinalPass: false), replica.Instance, HookNames.Delete, cancel);
+        }
+
+        _started.Remove(replica.Id);
+        _cursors.Remove(replica.Id);
+        Write();
+    }
+
+    /// <summary>A failure is retried at the next poll. Each distinct error is logged once.</summary>
+    private async Task TryAsync(UserReplica replica, Func<Task> work, CancellationToken cancel)
+    {
+        var error = "";
+        try
+        {
+            await work();
+        }
+        catch (Exception failure) when (failure is WorkException or IOException or UnauthorizedAccessException or DriverException or OperationCanceledException or RpcException && !cancel.IsCancellationRequested)
+        {
+            error = failure is RpcException rpc ? ConnectionFailure.Reason(rpc) : failure.Message;
+        }
+
+        if (error.Length > 0 && _lastErrors.GetValueOrDefault(replica.Id) != error)
+        {
+            context.Session.Context.Logger.LogWarning("The copy of {User} in {Instance} is not up to date: {Problem}", replica.Name, replica.Instance, error);
+        }
+
+        if (error.Length > 0)
+        {
+            _lastErrors[replica.Id] = error;
+        }
+        else
+        {
+            _lastErrors.Remove(replica.Id);
+        }
+    }
+
+    private void Write() => local.Put(Key, Encoding.UTF8.GetBytes(string.Join('\n', _started.Values.Select(replica => $"{replica.Component} {replica.Key} {replica.Name} {replica.To}"))));
+
+    private static Dictionary<string, UserReplica> Read(LocalStore local) => Encoding.UTF8.GetString(local.Get(Key) ?? []).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        .Select(line => line.Split(' ')).Select(fields => new UserReplica(fields[0], fields[1], fields[2], int.Parse(fields[3], System.Globalization.CultureInfo.InvariantCulture), "", default))
+        .ToDictionary(replica => replica.Id, StringComparer.Ordinal);
+}

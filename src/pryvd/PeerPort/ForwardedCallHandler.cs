@@ -1,0 +1,165 @@
+using System.Buffers;
+using System.Threading.Channels;
+using Grpc.Core;
+using Microsoft.AspNetCore.Connections;
+using Pryv.Consensus.Runner;
+using Pryv.Internal.V1;
+using Pryvd.Membership;
+using Pryvd.Peers;
+using Pryvd.Peers.Links;
+using Pryvd.Rpc;
+using Pryvd.Store;
+
+namespace Pryvd.PeerPort;
+
+/// <summary>
+/// The leader's end of a link for forwarded calls. Calls run concurrently on the thread that reads them, and replies that
+/// complete together are written together.
+/// </summary>
+internal sealed class ForwardedCallHandler : ILinkHandler
+{
+    /// <summary>Maximum number of concurrent calls from one node. Further calls wait in the connection.</summary>
+    private const int MaxRunning = 4096;
+
+    /// <summary>
+    /// Prefix of the methods that operators call. Nodes use internal methods for their own requests, except for
+    /// <see cref="LeaveMethod"/>.
+    /// </summary>
+    private const string PublicApi = "/pryv.v1.";
+    private const string LeaveMethod = "/pryv.v1.Cluster/Leave";
+
+    private readonly NodeHost _host;
+    private readonly LeaderCalls _leader;
+    private readonly PeerAccess _access;
+    private readonly ConnectionContext _connection;
+    private readonly SemaphoreSlim _slots = new(MaxRunning);
+
+    /// <summary>
+    /// Bounded by the number of running calls, because a call's slot is released only after its reply is written.
+    /// </summary>
+    private readonly Channel<ForwardAnswer> _answers = Channel.CreateUnbounded<ForwardAnswer>();
+    private readonly Action _write;
+
+    public ForwardedCallHandler(NodeHost host, LeaderCalls leader, PeerAccess access, ConnectionContext connection)
+    {
+        (_host, _leader, _access, _connection) = (host, leader, access, connection);
+        _write = new LinkWriter<ForwardAnswer>(connection.Transport.Output.AsStream(), _answers.Reader, WriteAnswer).Pump;
+    }
+
+    public async Task ReceiveAsync(CancellationToken closed)
+    {
+        var node = _access.RequireNode(_connection.Features);
+        var caller = new Caller(node, _host.RequireSession().NameOfNode(node), closed);
+        await LinkRecords.ReadAsync(_connection.Transport.Input, HandleRecordsAsync, closed);
+
+        async ValueTask<ReadOnlySequence<byte>> HandleRecordsAsync(ReadOnlySequence<byte> received)
+        {
+            _access.RequireNode(_connection.Features);
+            while (!StartCalls(ref received, caller))
+            {
+                await _slots.WaitAsync(closed);
+                _slots.Release();
+            }
+
+            return received;
+        }
+    }
+
+    public Task RejectAsync(RpcException rejection)
+    {
+        Answer(0, ReplyOf(rejection));
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Starts the received calls. Returns false if there are not enough free slots for all of them.</summary>
+    private bool StartCalls(ref ReadOnlySequence<byte> received, Caller caller)
+    {
+        using var batch = Batch.Begin();
+        while (_slots.Wait(0))
+        {
+            if (!LinkRecords.TryRead(ref received, PeerProtocol.MaxMessageBytes, out var record))
+            {
+                _slots.Release();
+                return true;
+            }
+
+            _ = RunAsync(ForwardCall.Parser.ParseFrom(record), caller);
+        }
+
+        return false;
+    }
+
+    private void Answer(long id, ForwardReply reply)
+    {
+        _answers.Writer.TryWrite(new ForwardAnswer { Id = id, Reply = reply });
+        Batch.AtEnd(_write);
+    }
+
+    private void WriteAnswer(IBufferWriter<byte> to, ForwardAnswer answer)
+    {
+        LinkRecords.Write(to, answer);
+        _slots.Release();
+    }
+
+    private async Task RunAsync(ForwardCall call, Caller caller)
+    {
+        ForwardReply reply;
+        try
+        {
+            var request = call.Request ?? new ForwardRequest();
+            Authorize(request, caller.Node);
+            var actor = ActorMessage.Read(request.Actor) with { Node = caller.Name, Remote = request.Remote };
+            reply = new ForwardReply { Reply = await _leader.AnswerAsync(request.Method, request.Request, actor, caller.Disconnected) };
+        }
+        catch (Exception failure)
+        {
+            reply = ReplyOf(failure);
+        }
+
+        Answer(call.Id, reply);
+    }
+
+    private static ForwardReply ReplyOf(Exception failure) => failure switch
+    {
+        NotLeaderException => ReplyOf(StatusCode.Unavailable, "This node is not the leader, or no longer."),
+        RpcException refused => ReplyOf(refused.StatusCode, refused.Status.Detail),
+        StoreException fault => ReplyOf(StatusCode.Unavailable, fault.Message),
+        OperationCanceledException => ReplyOf(StatusCode.Unavailable, "The leader cancelled the call."),
+        _ => ReplyOf(StatusCode.Unknown, $"The leader failed to answer ({failure.GetType().Name}); see its log for details."),
+    };
+
+    private static ForwardReply ReplyOf(StatusCode status, string message) => new() { Status = (int)status, Message = message };
+
+    /// <summary>
+    /// Only a voter may forward another node's renew or rejoin request, since voters hold the CA key anyway. A node's status
+    /// report must always come from the node itself.
+    /// </summary>
+    private void Authorize(ForwardRequest request, string node)
+    {
+        if (request.Method.StartsWith(PublicApi, StringComparison.Ordinal) && request.Method != LeaveMethod)
+        {
+            _access.RequireOperator(node, request.Method, revealsSecrets: false);
+        }
+
+        if (request.Method == "/pryv.internal.v1.Peer/ReportAgent")
+        {
+            PeerAccess.RequireSelf(AgentReport.Parser.ParseFrom(request.Request).NodeId, node);
+        }
+
+        var subjectNode = request.Method switch
+        {
+            "/pryv.internal.v1.Peer/Renew" => RenewRequest.Parser.ParseFrom(request.Request).NodeId,
+            "/pryv.internal.v1.Peer/Rejoin" => RejoinRequest.Parser.ParseFrom(request.Request).NodeId,
+            _ => node,
+        };
+        if (subjectNode != node && !_host.RequireSession().IsVoter(node))
+        {
+            PeerAccess.RequireSelf(subjectNode, node);
+        }
+    }
+
+    /// <summary>The node at the other end.</summary>
+    /// <param name="Node">The node's id.</param>
+    /// <param name="Disconnected">Cancelled when the caller no longer waits for replies.</param>
+    private sealed record Caller(string Node, string Name, CancellationToken Disconnected);
+}

@@ -1,0 +1,14 @@
+using Grpc.Core;
+
+namespace Pryvd.PeerPort;
+
+/// <summary>Handles the receiving end of one link.</summary>
+internal interface ILinkHandler
+{
+    /// <summary>Processes incoming records until the other side closes the link.</summary>
+    /// <exception cref="RpcException">The link is rejected. The exception gives the reason.</exception>
+    Task ReceiveAsync(CancellationToken closed);
+
+    /// <summary>Sends the reason for a rejection to the other side.</summary>
+    Task RejectAsync(RpcException rejection);
+}

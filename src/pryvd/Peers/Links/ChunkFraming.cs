@@ -1,0 +1,114 @@
+using System.Buffers.Binary;
+using Google.Protobuf;
+using Grpc.Core;
+using Pryv.Internal.V1;
+
+namespace Pryvd.Peers.Links;
+
+/// <summary>
+/// The framing of a stream on its own connection: each chunk is preceded by its length and kind. Data is sent raw, because gRPC
+/// messages cost several times as much CPU.
+/// </summary>
+internal static class ChunkFraming
+{
+    public const int HeaderBytes = 5;
+
+    /// <summary>Longer chunks are rejected.</summary>
+    public const int MaxChunkBytes = 1 << 20;
+
+    public enum Kind : byte
+    {
+        Data,
+
+        /// <summary>A <see cref="StreamPiece"/> without data.</summary>
+        Message,
+
+        /// <summary>Ends the stream in this direction.</summary>
+        End,
+
+        /// <summary>A <see cref="LinkAnswer"/> with the reason why the stream was rejected.</summary>
+        Rejection,
+    }
+
+    /// <summary>Combines header and content, so that they are sent in one write.</summary>
+    public static byte[] FrameOf(Kind kind, ReadOnlySpan<byte> content)
+    {
+        var frame = new byte[HeaderBytes + content.Length];
+        BinaryPrimitives.WriteInt32LittleEndian(frame, content.Length);
+        frame[HeaderBytes - 1] = (byte)kind;
+        content.CopyTo(frame.AsSpan(HeaderBytes));
+        return frame;
+    }
+}
+
+/// <summary>Reads chunks. A chunk's data is valid until the next one is read.</summary>
+internal sealed class ChunkReader(Func<CancellationToken, Task<Stream>> from) : IAsyncStreamReader<StreamPiece>
+{
+    private byte[] _buffer = new byte[ChunkFraming.HeaderBytes];
+    private bool _isEnded;
+
+    public StreamPiece Current { get; private set; } = new();
+
+    public async Task<bool> MoveNext(CancellationToken cancellationToken)
+    {
+        var stream = await from(cancellationToken);
+        if (_isEnded || await stream.ReadAtLeastAsync(_buffer.AsMemory(0, ChunkFraming.HeaderBytes), ChunkFraming.HeaderBytes, throwOnEndOfStream: false, cancellationToken) < ChunkFraming.HeaderBytes)
+        {
+            return _isEnded ? false : throw new RpcException(new Status(StatusCode.Unavailable, "the connection was lost"));
+        }
+
+        var (length, kind) = (BinaryPrimitives.ReadInt32LittleEndian(_buffer), (ChunkFraming.Kind)_buffer[ChunkFraming.HeaderBytes - 1]);
+        if (length is < 0 or > ChunkFraming.MaxChunkBytes)
+        {
+            throw new RpcException(new Status(StatusCode.Internal, $"invalid stream chunk length: {length} bytes"));
+        }
+
+        _buffer = _buffer.Length < length ? new byte[length] : _buffer;
+        await stream.ReadExactlyAsync(_buffer.AsMemory(0, length), cancellationToken);
+        return Decode(kind, _buffer.AsMemory(0, length));
+    }
+
+    private bool Decode(ChunkFraming.Kind kind, Memory<byte> content)
+    {
+        if (kind == ChunkFraming.Kind.Rejection)
+        {
+            var answer = LinkAnswer.Parser.ParseFrom(content.Span);
+            throw new RpcException(new Status((StatusCode)answer.Status, answer.Message));
+        }
+
+        _isEnded = kind == ChunkFraming.Kind.End;
+        if (kind == ChunkFraming.Kind.Data)
+        {
+            Current = new StreamPiece { Data = UnsafeByteOperations.UnsafeWrap(content) };
+        }
+        else if (!_isEnded)
+        {
+            Current = StreamPiece.Parser.ParseFrom(content.Span);
+        }
+
+        return !_isEnded;
+    }
+}
+
+/// <summary>Writes chunks, on either the client or the server side.</summary>
+internal sealed class ChunkWriter(Func<CancellationToken, Task<Stream>> to) : IClientStreamWriter<StreamPiece>, IServerStreamWriter<StreamPiece>
+{
+    public WriteOptions? WriteOptions { get; set; }
+
+    public Task WriteAsync(StreamPiece message) => WriteAsync(message, CancellationToken.None);
+
+    public Task WriteAsync(StreamPiece message, CancellationToken cancellationToken) => SendAsync(
+        message is { Opening: null, End: null, Input: null, Output: null } ? ChunkFraming.FrameOf(ChunkFraming.Kind.Data, message.Data.Span) : ChunkFraming.FrameOf(ChunkFraming.Kind.Message, message.ToByteArray()), cancellationToken);
+
+    public Task CompleteAsync() => SendAsync(ChunkFraming.FrameOf(ChunkFraming.Kind.End, []), CancellationToken.None);
+
+    public Task RejectAsync(RpcException rejection) =>
+        SendAsync(ChunkFraming.FrameOf(ChunkFraming.Kind.Rejection, new LinkAnswer { Status = (int)rejection.StatusCode, Message = rejection.Status.Detail }.ToByteArray()), CancellationToken.None);
+
+    private async Task SendAsync(byte[] frame, CancellationToken cancel)
+    {
+        var stream = await to(cancel);
+        await stream.WriteAsync(frame, cancel);
+        await stream.FlushAsync(cancel);
+    }
+}

@@ -1,0 +1,16 @@
+using Pryv.Internal.V1;
+
+namespace Pryvd.Peers.Links;
+
+/// <summary>Uses a link for a single query.</summary>
+internal static class LinkQuery
+{
+    /// <param name="stream">A new connection, which is left open.</param>
+    /// <param name="question">The opening record.</param>
+    /// <exception cref="IOException">The other side closed the connection without answering.</exception>
+    public static async Task<LinkAnswer> QueryAsync(Stream stream, LinkOpening question, CancellationToken cancel)
+    {
+        await stream.WriteAsync(LinkRecords.Encode(question), cancel);
+        return LinkAnswer.Parser.ParseFrom(await LinkRecords.ReadFirstAsync(LinkRecords.ReaderOf(stream, bufferBytes: 256), LinkRecords.MaxAnswerBytes, cancel));
+    }
+}

@@ -1,0 +1,98 @@
+using Pryv.Consensus;
+using Pryvd.Health;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Planning;
+
+/// <summary>
+/// Maintains the record of which followers have all of their primary's data. A follower that is offline while the primary
+/// continues is marked out of sync, once all other in-sync followers have everything that it can have. It is in sync again when
+/// it has caught up. Few changes are written, however much the component writes.
+/// </summary>
+internal static class InSyncPlanner
+{
+    public static void Plan(PlanBuilder builder)
+    {
+        var input = builder.Input;
+        if (!Succession.IsSyncTracked(input.State))
+        {
+            return;
+        }
+
+        foreach (var item in builder.Instances.Where(item => item.IsAwaiting && Succession.AwaitedSince(input.State, item.Assignment!) is null))
+        {
+            builder.Decide(item, DecisionAction.Await, item.Reason);
+        }
+
+        foreach (var copies in builder.Instances.Where(item => item.Assignment is { Role: not InstanceRole.Alone } assignment && assignment.Spec.Hooks.ContainsKey(HookNames.Position)).GroupBy(item => item.Instance.First))
+        {
+            if (copies.FirstOrDefault(item => item.Assignment!.Role == InstanceRole.Primary) is { Bucket: Bucket.Keep, Assignment: { } primary } && IsAvailable(input, primary))
+            {
+                var followers = copies.Where(item => item is { Assignment.Role: InstanceRole.Follower, Bucket: Bucket.Keep or Bucket.WaitForHome or Bucket.Lost }).ToList();
+                followers.ForEach(item => Evaluate(builder, primary, item, [.. followers.Where(other => other != item).Select(other => other.Assignment!)]));
+            }
+        }
+    }
+
+    private static void Evaluate(PlanBuilder builder, Assignment primary, ClassifiedInstance follower, List<Assignment> others)
+    {
+        var (input, copy) = (builder.Input, follower.Assignment!);
+        var isAvailable = IsAvailable(input, copy);
+        if (isAvailable && copy.InSync && input.PositionOf(copy)?.Value < input.OldPositionOf(primary))
+        {
+            builder.Sync(follower, DecisionAction.OutOfSync, $"it is more than half a minute behind {primary.Instance}", primary);
+            return;
+        }
+
+        if (isAvailable == copy.InSync)
+        {
+            return;
+        }
+
+        if (isAvailable && Succession.IsCaughtUp(input, primary, copy))
+        {
+            builder.Sync(follower, DecisionAction.InSync, $"it has caught up with {primary.Instance}", primary);
+        }
+        else if (!isAvailable && FindOutage(input, copy) is { } outage && input.PreviousPositionOf(primary)?.Applied >= outage.Since.Value
+            && others.TrueForAll(other => !other.InSync || !IsAvailable(input, other) || Succession.IsCaughtUp(input, primary, other)))
+        {
+            builder.Sync(follower, DecisionAction.OutOfSync, $"{outage.Why}, and {primary.Instance} continues without it", primary);
+        }
+        else if (isAvailable || copy.InSync)
+        {
+            builder.Watch();
+        }
+    }
+
+    private static bool IsAvailable(PlanInput input, Assignment copy) =>
+        Succession.IsAvailable(input.State, copy) && Health.FailureDetector.LivenessOf(copy.Node, input.View, input.Timing, input.Now) == Liveness.Alive;
+
+    /// <summary>
+    /// Returns why the replica is offline and the log index that recorded it, or null while only this leader has noticed.
+    /// </summary>
+    private static (string Why, LogIndex Since)? FindOutage(PlanInput input, Assignment copy)
+    {
+        if (input.State.Nodes.Find(copy.Node) is not { } node)
+        {
+            return null;
+        }
+
+        if (node.IsUnresponsive || node.IsRemoved)
+        {
+            return ($"node {node.Name} is {node.State.Word()}", node.Changed);
+        }
+
+        if (input.Running.StatusOf(copy) is not { } status)
+        {
+            return ("it is about to start", copy.Changed);
+        }
+
+        if (status.State != InstanceState.Healthy)
+        {
+            return ($"it is {status.State.Word()}", status.Changed);
+        }
+
+        return null;
+    }
+}

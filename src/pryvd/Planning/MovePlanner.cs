@@ -1,0 +1,76 @@
+using Pryvd.Model.Components;
+
+namespace Pryvd.Planning;
+
+/// <summary>
+/// Moves instances off an active node. An exclusive instance is stopped first and reassigned once its node has confirmed the
+/// stop. Others are reassigned immediately. An instance with no possible destination is not stopped.
+/// </summary>
+internal static class MovePlanner
+{
+    /// <summary>
+    /// Moves a component's instances one at a time: the next leaves once the previous one runs elsewhere. A drain therefore takes
+    /// no more instances down than an update does.
+    /// </summary>
+    public static void MoveAll(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> leaving)
+    {
+        var busy = builder.InstancesOf(leaving[0].Component).FirstOrDefault(item => IsStarting(builder, item));
+        foreach (var item in leaving.OrderBy(item => item.Assignment!.Wanted))
+        {
+            if (busy is not null && item.Assignment!.Wanted)
+            {
+                builder.Wait(item, $"{item.Reason}; one instance at a time: after {busy.Instance}");
+            }
+            else if (Move(builder, item) || !item.Assignment!.Wanted)
+            {
+                busy ??= item;
+            }
+        }
+    }
+
+    /// <returns>Whether the instance is moving now or is being stopped for the move. Otherwise a wait reason was
+    /// recorded.</returns>
+    public static bool Move(PlanBuilder builder, ClassifiedInstance item)
+    {
+        var assignment = item.Assignment!;
+        if (!assignment.Spec.Exclusive)
+        {
+            return builder.Place(item, parallel: null);
+        }
+
+        if (assignment.Wanted)
+        {
+            return StopFirst(builder, item);
+        }
+
+        if (Buckets.WhenStopped(builder.Input, item.Component, assignment, Bucket.Move, item.Reason) is { Bucket: Bucket.Wait } waiting)
+        {
+            builder.Wait(waiting, waiting.Reason);
+            return true;
+        }
+
+        return builder.Place(item, parallel: null);
+    }
+
+    /// <summary>
+    /// Whether the instance was assigned to a responsive node and has not become healthy yet. A crashed or failed instance does
+    /// not count.
+    /// </summary>
+    private static bool IsStarting(PlanBuilder builder, ClassifiedInstance item) =>
+        item is { Bucket: Bucket.Keep, Assignment: { Wanted: true } assignment }
+        && builder.Input.State.Nodes.Find(assignment.Node) is { IsUnresponsive: false }
+        && (builder.Input.Running.StatusOf(assignment)?.State ?? InstanceState.Pending) is
+            InstanceState.Pending or InstanceState.Fetching or InstanceState.Preparing or InstanceState.Starting;
+
+    private static bool StopFirst(PlanBuilder builder, ClassifiedInstance item)
+    {
+        if (!builder.HasDestination(item))
+        {
+            builder.Wait(item, $"{item.Reason}, and it stays there: {builder.WhyNoDestination(item)}");
+            return false;
+        }
+
+        builder.Decide(item, DecisionAction.Stop, $"{item.Reason}: stopped here, to continue on another node");
+        return true;
+    }
+}

@@ -1,0 +1,52 @@
+using Pryvd.Health;
+using Pryvd.Model;
+
+namespace Pryvd.Planning;
+
+/// <summary>Determines why a node cannot take any new instances.</summary>
+internal static class NodeEligibility
+{
+    /// <summary>
+    /// Returns a phrase that is identical for all nodes with the same problem, or null if the node is eligible.
+    /// </summary>
+    public static string? FindObstacle(Node node, PlanInput input)
+    {
+        if (node.State != NodeState.Ready)
+        {
+            return $"it is {node.State.Word()}";
+        }
+
+        if (node.Cordoned)
+        {
+            return "it is cordoned";
+        }
+
+        if (node.Role == NodeRole.Witness)
+        {
+            return "a witness hosts nothing";
+        }
+
+        if (!node.Has(Duty.Worker))
+        {
+            return "it is not a worker";
+        }
+
+        if (input.View.Find(node.Id) is not { } view)
+        {
+            return "it has not reported to this leader yet";
+        }
+
+        if (FailureDetector.LivenessOf(node.Id, input.View, input.Timing, input.Now) != Liveness.Alive)
+        {
+            return "it has not reported for too long";
+        }
+
+        return view switch
+        {
+            { MachineEnds: true } => "its machine is shutting down",
+            { Stopping: true } => "its daemon is being stopped",
+            { Score: <= 0 } => "it reports that it wants no more instances",
+            _ => null,
+        };
+    }
+}

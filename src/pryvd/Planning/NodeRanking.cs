@@ -1,0 +1,17 @@
+namespace Pryvd.Planning;
+
+/// <summary>Orders nodes by free capacity: by score, then by the number of instances, then by name.</summary>
+internal static class NodeRanking
+{
+    public static int CompareFreeCapacity(NodeSlot x, NodeSlot y)
+    {
+        var score = y.Score.CompareTo(x.Score);
+        var instances = score != 0 ? score : x.Instances.CompareTo(y.Instances);
+        return instances != 0 ? instances : string.CompareOrdinal(x.Node.Name, y.Node.Name);
+    }
+}
+
+/// <summary>A node that could take an instance.</summary>
+/// <param name="OnNode">Number of the component's instances on the node.</param>
+/// <param name="InDomains">Number of the component's instances in each of the node's failure domains, widest first.</param>
+internal sealed record Candidate(NodeSlot Slot, int OnNode, IReadOnlyList<int> InDomains);

@@ -1,0 +1,77 @@
+using Pryvd.Health;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Planning;
+
+/// <summary>Plans components with one instance per node, whose set of instances follows from the nodes.</summary>
+internal static class PerNodePlanner
+{
+    /// <summary>
+    /// Returns the suitable nodes that have no instance of the component, each with the instance that it gets. A node with an
+    /// earlier instance's data gets that instance number again.
+    /// </summary>
+    /// <param name="view">The nodes' reports, or null if only the records are available.</param>
+    public static IEnumerable<(InstanceId Instance, Node Node)> Missing(ClusterState state, ComponentSpec spec, ClusterView? view)
+    {
+        var assignments = state.Running.Assignments.ForComponent(spec.Name).ToList();
+        var homes = state.Running.OrphanedHomes.Values.Where(home => home.Instance.Component == spec.Name && state.Nodes.Find(home.Node) is { IsRemoved: false }).ToList();
+        var taken = assignments.Select(item => item.Instance).Concat(homes.Select(home => home.Instance)).ToHashSet();
+        var occupied = assignments.Select(item => item.Node).ToHashSet();
+        var next = 0;
+        foreach (var node in state.Nodes.Active.Where(node => !occupied.Contains(node.Id) && AcceptsInstances(node) && UnmetConstraint(node, spec, view?.Find(node.Id)) is null))
+        {
+            if (homes.Find(home => home.Node == node.Id && assignments.TrueForAll(item => item.Instance != home.Instance)) is { } orphaned)
+            {
+                yield return (orphaned.Instance, node);
+                continue;
+            }
+
+            while (!taken.Add(new InstanceId(spec.Name, next)))
+            {
+                next++;
+            }
+
+            if (next >= ComponentSpec.MaxCount)
+            {
+                yield break;
+            }
+
+            yield return (new InstanceId(spec.Name, next), node);
+        }
+    }
+
+    /// <summary>Returns the reason why an instance is not needed on its node, or null if it is needed.</summary>
+    public static string? WhySurplus(PlanInput input, Component component, Assignment assignment)
+    {
+        if (input.State.Nodes.Find(assignment.Node) is not { IsRemoved: false } node)
+        {
+            return $"node {input.NameOf(assignment.Node)} was removed from the cluster";
+        }
+
+        if (input.Running.Assignments.On(assignment.Node).FirstOrDefault(other => other.Instance.Component == component.Name) is { } first && first != assignment)
+        {
+            return $"{component.Name} has one instance on each node, and {first.Instance} is on node {node.Name}";
+        }
+
+        // A node's report can contain tags, so a node that has not reported yet cannot be evaluated.
+        return input.View.Find(node.Id) is { } view && UnmetConstraint(node, component.Spec, view) is { } unmet ? $"node {node.Name} does not suit {component.Name}: {unmet}" : null;
+    }
+
+    /// <summary>Places the missing instances. They are placed first, because each can run on only one node.</summary>
+    public static void Place(PlanBuilder builder)
+    {
+        foreach (var component in builder.Input.Running.Components.Values.Where(item => item is { Spec.OnEachNode: true, Stopped: false, Deleting: false }))
+        {
+            foreach (var (instance, node) in Missing(builder.Input.State, component.Spec, builder.Input.View))
+            {
+                builder.PlaceOn(new ClassifiedInstance(instance, component, null, Bucket.Place, $"{component.Name} runs on each node that suits it"), node);
+            }
+        }
+    }
+
+    private static bool AcceptsInstances(Node node) => node is { State: NodeState.Ready, Cordoned: false, Role: not NodeRole.Witness } && node.Has(Duty.Worker);
+
+    private static string? UnmetConstraint(Node node, ComponentSpec spec, NodeView? view) =>
+        spec.Constraints.Count == 0 ? null : Obstacle.FindInTags(new NodeSlot(node, view, Tags.Merge(node, view?.Tags ?? TagSet.Empty), null), spec);
+}

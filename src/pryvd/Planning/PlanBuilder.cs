@@ -1,0 +1,245 @@
+using System.Globalization;
+using Pryv.Consensus;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Planning;
+
+/// <summary>A plan under construction: the remaining capacity of the nodes, and the decisions so far.</summary>
+internal sealed class PlanBuilder
+{
+    private readonly List<Decision> _decisions = [];
+    private readonly List<UpdateStep> _steps = [];
+    private readonly List<(PlanWait Wait, bool ByTime)> _waits = [];
+    private readonly Dictionary<string, NodeSearch> _searches = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (string Why, bool NeedsPerson)> _misses = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _released = new(StringComparer.Ordinal);
+    private readonly ILookup<string, ClassifiedInstance> _byComponent;
+    private bool _isWatching;
+    private bool? _isFreeingCapacity;
+
+    public PlanBuilder(PlanInput input)
+    {
+        Input = input;
+        Instances = [.. PrimaryFailover.Apply(input, Buckets.Classify(input)).OrderByDescending(item => item.Component.Spec.Priority).ThenBy(item => item.Instance.Component, StringComparer.Ordinal).ThenBy(item => item.Instance.Copy).ThenBy(item => item.Instance)];
+        Pool = new NodePool(input, Instances);
+        _byComponent = Instances.ToLookup(item => item.Component.Name, StringComparer.Ordinal);
+    }
+
+    public PlanInput Input { get; }
+
+    /// <summary>
+    /// All instances, highest priority first. First replicas come before the others, so that primaries are spread too.
+    /// </summary>
+    public IReadOnlyList<ClassifiedInstance> Instances { get; }
+
+    public NodePool Pool { get; }
+
+    private ExistingHomes Homes => field ??= new ExistingHomes(Input, Pool);
+
+    /// <summary>Whether an instance is leaving a node, which may free capacity for others.</summary>
+    public bool IsFreeingCapacity => _isFreeingCapacity ??= Instances.Any(item => item.Bucket is Bucket.Stop or Bucket.Remove or Bucket.Move || Buckets.IsSurplus(item.Component, item.Instance));
+
+    public IEnumerable<ClassifiedInstance> In(Bucket bucket) => Instances.Where(item => item.Bucket == bucket);
+
+    public IEnumerable<IGrouping<string, ClassifiedInstance>> Components => (IEnumerable<IGrouping<string, ClassifiedInstance>>)_byComponent;
+
+    public Plan Build() => new(
+        _decisions, [.. _waits.Select(item => item.Wait).OrderBy(wait => wait.Instance)], _waits.Any(item => item.ByTime)) { Steps = _steps, IsWatching = _isWatching, DueMs = Instances.Min(item => item.DueMs) };
+
+    /// <param name="needsOperator">Whether the wait will not end soon without an operator.</param>
+    public void Wait(ClassifiedInstance item, string reason, bool needsOperator = false) => _waits.Add((new PlanWait(item.Instance, item.Bucket, reason, needsOperator), item.ByTime));
+
+    /// <param name="rollbackVersion">For a rollback, the version to restore.</param>
+    public void Step(Component component, UpdateAction action, string reason, long rollbackVersion = 0) =>
+        _steps.Add(new UpdateStep(component.Name, component.Version, action, reason, rollbackVersion));
+
+    public void Decide(ClassifiedInstance item, DecisionAction action, string reason, IReadOnlyDictionary<string, int>? ports = null)
+    {
+        var decision = new Decision
+        {
+            Instance = item.Instance,
+            Action = action,
+            Bucket = item.Bucket,
+            Node = item.Assignment!.Node,
+            Reason = reason,
+            ComponentVersion = item.Component.Version,
+            AssignmentChanged = item.Assignment.Changed,
+        };
+        _decisions.Add(ports is null ? decision : decision with { Ports = ports });
+    }
+
+    public void Promote(ClassifiedInstance item)
+    {
+        Decide(item, DecisionAction.Promote, item.Reason);
+        _decisions[^1] = _decisions[^1] with { Primary = Input.Running.Assignments.PrimaryOf(item.Instance) };
+    }
+
+    /// <summary>
+    /// Records whether a follower may take over. Any other decision about the follower or its primary takes precedence.
+    /// </summary>
+    public void Sync(ClassifiedInstance item, DecisionAction action, string reason, Assignment primary)
+    {
+        if (!_decisions.Exists(decision => decision.Instance == item.Instance || decision.Instance == primary.Instance))
+        {
+            Decide(item with { Bucket = Bucket.Keep }, action, reason);
+            _decisions[^1] = _decisions[^1] with { Primary = primary };
+        }
+    }
+
+    /// <summary>Assigns the standby of an instance to a node. Any other decision about the instance takes precedence.</summary>
+    /// <param name="slot">Null to remove the standby.</param>
+    public void AssignStandby(ClassifiedInstance item, NodeSlot? slot, string reason, DecisionAction action = DecisionAction.Standby)
+    {
+        if (!_decisions.Exists(decision => decision.Instance == item.Instance))
+        {
+            Decide(item with { Bucket = Bucket.Keep }, action, reason);
+            _decisions[^1] = _decisions[^1] with { Node = slot?.Node.Id ?? new NodeId(""), NodeChanged = slot?.Node.Changed ?? LogIndex.Zero };
+        }
+    }
+
+    /// <summary>Records the pre-update copy on the standby node, unless the plan has another decision on the instance.</summary>
+    public void RecordCopy(ClassifiedInstance item, NodeId node, long momentMs)
+    {
+        if (!_decisions.Exists(decision => decision.Instance == item.Instance))
+        {
+            Decide(item with { Bucket = Bucket.Keep }, DecisionAction.CopyKept, $"node {Input.NameOf(node)} has a copy of its data");
+            _decisions[^1] = _decisions[^1] with { Node = node, CopyMomentMs = momentMs };
+        }
+    }
+
+    /// <summary>Requests another plan soon, although nothing is waiting.</summary>
+    public void Watch() => _isWatching = true;
+
+    public IEnumerable<ClassifiedInstance> InstancesOf(Component component) => _byComponent[component.Name];
+
+    /// <summary>
+    /// Records a wait and returns true if another instance must run the new version's hook <c>release</c> first.
+    /// </summary>
+    public bool AwaitsRelease(ClassifiedInstance item)
+    {
+        if (!item.Component.IsReleasePending)
+        {
+            return false;
+        }
+
+        var releasing = Input.Running.Assignments.ForComponent(item.Component.Name).FirstOrDefault(assignment => assignment.Release == item.Component.RunVersion && assignment.Instance != item.Instance);
+        if (releasing is null && _released.Add(item.Component.Name))
+        {
+            return false;
+        }
+
+        Wait(item, $"{item.Reason}; its hook {HookNames.Release} runs first{(releasing is null ? "" : $", on {releasing.Instance}")}");
+        return true;
+    }
+
+    /// <summary>Assigns the instance to the best node, or records why it waits.</summary>
+    /// <returns>Whether the instance was assigned.</returns>
+    public bool Place(ClassifiedInstance item, int? parallel)
+    {
+        if (AwaitsRelease(item))
+        {
+            return false;
+        }
+
+        var search = SearchFor(item);
+        if (item is { Assignment: null, Component.Spec: { KeepsData: true } spec } && Homes.Locate(item.Instance, spec) is var existing && existing != default)
+        {
+            return PlaceAtHome(item, search, existing);
+        }
+
+        var key = string.Create(CultureInfo.InvariantCulture, $"{search.RequirementsKey}/{parallel}/{(item.Component.Spec.IsReplicated ? item.Instance.First : default)}");
+        if (_misses.TryGetValue(key, out var miss))
+        {
+            Wait(item, $"{item.Reason}; {miss.Why}", miss.NeedsPerson);
+            return false;
+        }
+
+        if (search.Best(item.Instance, parallel) is not { } best || search.Assign(best, item.Instance) is not { } ports)
+        {
+            // No capacity is freed while a plan is built. If one instance finds no node, others with the same requirements find
+            // none either.
+            _misses[key] = miss = (search.WhyNone(item.Instance, parallel), !IsFreeingCapacity && !Pool.All.Any(slot => MayTake(slot, item)));
+            Wait(item, $"{item.Reason}; {miss.Why}", miss.NeedsPerson);
+            return false;
+        }
+
+        Assign(item, best.Slot, ports, PlanExplainer.DescribeChoice(best));
+        return true;
+    }
+
+    private static bool MayTake(NodeSlot slot, ClassifiedInstance item) => slot.IsInTransition || Obstacle.Find(slot, item.Component.Spec, item.Instance, parallel: null) is null;
+
+    /// <summary>Assigns the instance to a specific node, or records why it waits.</summary>
+    public void PlaceOn(ClassifiedInstance item, Node node)
+    {
+        if (AwaitsRelease(item))
+        {
+            return;
+        }
+
+        var slot = Pool.Find(node.Id)!;
+        var obstacle = Obstacle.Find(slot, item.Component.Spec, item.Instance, parallel: null);
+        if (obstacle is null && SearchFor(item.Component).Assign(new Candidate(slot, 0, []), item.Instance) is { } ports)
+        {
+            Assign(item, slot, ports, $"node {node.Name} does");
+            return;
+        }
+
+        Wait(item, $"{item.Reason}; node {node.Name} cannot take it now: {obstacle ?? "no port is left in the range of the cluster"}", !IsFreeingCapacity && !MayTake(slot, item));
+    }
+
+    private bool PlaceAtHome(ClassifiedInstance item, NodeSearch search, ExistingHomes.Placement placement)
+    {
+        if (placement.Home is { } home && search.Assign(new Candidate(home, 0, []), item.Instance) is { } ports)
+        {
+            Assign(item, home, ports, placement.IsWithoutData
+                ? $"no node has its home, and it waits on node {home.Node.Name} for its standby or a backup"
+                : $"{ExistingHomes.DataOnNodeText} {home.Node.Name}, and it continues with that data");
+            return true;
+        }
+
+        Wait(item, $"{item.Reason}; {placement.WaitReason ?? $"its data is on node {placement.Home!.Node.Name}, which has no port left in the range of the cluster"}", placement.NeedsOperator && !IsFreeingCapacity);
+        return false;
+    }
+
+    private void Assign(ClassifiedInstance item, NodeSlot slot, IReadOnlyDictionary<string, int> ports, string reason) => _decisions.Add(new Decision
+    {
+        Instance = item.Instance,
+        Action = DecisionAction.Place,
+        Bucket = item.Bucket,
+        Node = slot.Node.Id,
+        Ports = ports,
+        Reason = $"{item.Reason}; {reason}",
+        ComponentVersion = item.Component.Version,
+        AssignmentChanged = item.Assignment?.Changed ?? LogIndex.Zero,
+        NodeChanged = slot.Node.Changed,
+    });
+
+    /// <summary>Whether any node could take the instance now.</summary>
+    public bool HasDestination(ClassifiedInstance item) => SearchFor(item).Best(item.Instance, null) is not null;
+
+    public string WhyNoDestination(ClassifiedInstance item) => SearchFor(item).WhyNone(item.Instance, null);
+
+    /// <summary>
+    /// With <c>stays_in</c>, further replicas stay in the same location as the first, which may have been placed in this very
+    /// plan.
+    /// </summary>
+    private NodeSearch SearchFor(ClassifiedInstance item)
+    {
+        var spec = item.Component.Spec;
+        var first = spec is { StaysIn.Length: > 0, IsReplicated: true } ? Pool.All.FirstOrDefault(slot => slot.HasOtherCopyOf(item.Instance))?.Node : null;
+        var constrained = DataResidency.SpecOf(Input.State, item.Instance, spec, first);
+        return ReferenceEquals(constrained, spec) ? SearchFor(item.Component) : new NodeSearch(Input, Pool, item.Component with { Spec = constrained }, _byComponent[item.Component.Name]);
+    }
+
+    public NodeSearch SearchFor(Component component)
+    {
+        if (!_searches.TryGetValue(component.Name, out var search))
+        {
+            _searches[component.Name] = search = new NodeSearch(Input, Pool, component, _byComponent[component.Name]);
+        }
+
+        return search;
+    }
+}

@@ -1,0 +1,142 @@
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+
+namespace Pryvd.Planning;
+
+/// <summary>
+/// Chooses the standby node of each instance (S8), preferring a node in another failure domain that could run the instance. A
+/// standby stays on its node until the node is drained, is removed, or has been dead for the failover delay. Nothing changes
+/// while the home node is unavailable, because the standby may be the last copy.
+/// </summary>
+internal static class StandbyPlanner
+{
+    /// <summary>Limits the decisions per plan, because each one scans all nodes.</summary>
+    private const int MaxPerPlan = 100;
+
+    public static void Plan(PlanBuilder builder)
+    {
+        var input = builder.Input;
+        foreach (var item in builder.Instances.Where(item => item.Assignment?.History.FormerStandby is not null))
+        {
+            PlanHandover(builder, item, item.Assignment!);
+        }
+
+        var due = builder.Instances.Where(item => IsDue(input, item)).Take(MaxPerPlan).ToList();
+        if (due.Count == 0 || CommandVersions.FindNodeBehind(input.State, CommandVersions.Fourth) is not null)
+        {
+            return;
+        }
+
+        var standbyCounts = input.Running.Assignments.All.Where(assignment => assignment.Standby is not null).GroupBy(assignment => assignment.Standby!.Value).ToDictionary(node => node.Key, node => node.Count());
+        foreach (var item in due)
+        {
+            if (Standbys.IntervalMs(input.State.Settings, item.Assignment!.Spec) == 0)
+            {
+                builder.AssignStandby(item, null, "it no longer needs a standby");
+            }
+            else if (Best(builder, item.Assignment, standbyCounts) is { } slot)
+            {
+                standbyCounts[slot.Node.Id] = standbyCounts.GetValueOrDefault(slot.Node.Id) + 1;
+                builder.AssignStandby(item, slot, $"{ChangeReason(input, item.Assignment)}; node {slot.Node.Name} fits best{DescribeDomain(builder, item.Assignment, slot)}");
+            }
+        }
+    }
+
+    /// <summary>A handover ends when the new node has a complete copy. It is undone if the home is lost before that.</summary>
+    private static void PlanHandover(PlanBuilder builder, ClassifiedInstance item, Assignment assignment)
+    {
+        var input = builder.Input;
+        var (successor, former) = (builder.Pool.Find(assignment.Standby!.Value), builder.Pool.Find(assignment.History.FormerStandby!.Value));
+        var copy = input.StandbyOf(assignment);
+        if (successor is not null && copy is { IsComplete: true })
+        {
+            builder.AssignStandby(item, successor, $"node {successor.Node.Name} has a complete copy of its standby", DecisionAction.StandbyReady);
+            return;
+        }
+
+        // A successor that has not reported to this leader yet may have the newer copy.
+        var hasNoCopy = successor is null || successor.Node.IsUnresponsive || input.View.Find(successor.Node.Id) is not null;
+        if (hasNoCopy && former is { Node.IsUnresponsive: false } && CopyPolicy.IsHomeUnavailable(input.State, assignment))
+        {
+            builder.AssignStandby(item, former, $"its home is unavailable, and only node {former.Node.Name} has a complete standby");
+            return;
+        }
+
+        builder.Watch();
+    }
+
+    /// <summary>Describes where an instance's standby is, or why it has none. Returns null if it needs none.</summary>
+    public static string? Explain(PlanBuilder builder, Assignment assignment)
+    {
+        var isWanted = Standbys.IntervalMs(builder.Input.State.Settings, assignment.Spec) > 0;
+        if (assignment.Standby is { } standbyNode && builder.Pool.Find(standbyNode) is { } slot)
+        {
+            return $"node {slot.Node.Name} keeps its standby{DescribeDomain(builder, assignment, slot)}";
+        }
+
+        if (!isWanted)
+        {
+            return null;
+        }
+
+        if (!assignment.HomeMade)
+        {
+            return "it gets a standby when its home has been created";
+        }
+
+        if (CommandVersions.FindNodeBehind(builder.Input.State, CommandVersions.Fourth) is { } behind)
+        {
+            return $"it gets a standby when node {behind.Name} has a newer version";
+        }
+
+        return Best(builder, assignment, []) is null ? "no other node can keep a standby of it" : "it gets a standby with the next plan";
+    }
+
+    private static bool IsDue(PlanInput input, ClassifiedInstance item)
+    {
+        if (item is not { Bucket: not (Bucket.Remove or Bucket.Lost), Assignment: { HomeMade: true } assignment } || input.State.Nodes.Find(assignment.Node) is null or { IsRemoved: true } or { IsUnresponsive: true })
+        {
+            return false;
+        }
+
+        var isWanted = Standbys.IntervalMs(input.State.Settings, assignment.Spec) > 0;
+        return assignment.Standby is null ? isWanted
+            : !CopyPolicy.IsHomeUnavailable(input.State, assignment) && (!isWanted || WhyUnsuitable(input, assignment, assignment.Standby.Value) is not null);
+    }
+
+    private static string ChangeReason(PlanInput input, Assignment assignment) => assignment.Standby is { } standbyNode ? $"its standby leaves node {input.NameOf(standbyNode)}, which {WhyUnsuitable(input, assignment, standbyNode)}" : "it wants a standby";
+
+    /// <summary>Returns the reason why a node can no longer hold the standby, or null if it can.</summary>
+    private static string? WhyUnsuitable(PlanInput input, Assignment assignment, NodeId standbyNode) => input.State.Nodes.Find(standbyNode) switch
+    {
+        null or { IsRemoved: true } => "was removed from the cluster",
+        { State: NodeState.Draining or NodeState.Decommissioning } node => $"is {node.State.Word()}",
+        { State: NodeState.Dead } when input.View.SilenceOf(standbyNode, input.Now) >= TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs) => "is dead",
+        { } node when assignment.Spec.StaysIn is { Length: > 0 } key && input.State.Nodes.Find(assignment.Node) is { } home && DataResidency.TagOf(node, key) != DataResidency.TagOf(home, key) => $"has another {key} than its home",
+        _ => null,
+    };
+
+    /// <summary>
+    /// Prefers another failure domain than the home's, widest first, then a node that could run the instance, then the one with
+    /// the fewest standbys, then the one with the most free capacity.
+    /// </summary>
+    private static NodeSlot? Best(PlanBuilder builder, Assignment assignment, Dictionary<NodeId, int> standbyCounts) => builder.Pool.All
+        .Where(slot => slot.Node.Id != assignment.Node && slot.Node.Id != assignment.Standby && slot.Ineligibility is null && Obstacle.FindInTags(slot, DataResidency.SpecOf(builder.Input.State, assignment.Instance, assignment.Spec)) is null)
+        .OrderBy(slot => DomainSortKey(builder, assignment, slot), StringComparer.Ordinal)
+        .ThenBy(slot => Obstacle.FindInCapacity(slot, assignment.Spec, assignment.Instance, Resources.None, parallel: null) is not null)
+        .ThenBy(slot => standbyCounts.GetValueOrDefault(slot.Node.Id))
+        .ThenBy(slot => slot, Comparer<NodeSlot>.Create(NodeRanking.CompareFreeCapacity))
+        .FirstOrDefault();
+
+    /// <summary>
+    /// Returns one letter per failure domain, widest first: 'b' if both nodes share the domain, and 'a' if they do not.
+    /// </summary>
+    private static string DomainSortKey(PlanBuilder builder, Assignment assignment, NodeSlot slot) => builder.Pool.Find(assignment.Node) is { } home
+        ? string.Concat(assignment.Spec.Spread.Select(domain => Tags.ValueOf(slot, domain) == Tags.ValueOf(home, domain) ? 'b' : 'a'))
+        : "";
+
+    private static string DescribeDomain(PlanBuilder builder, Assignment assignment, NodeSlot slot) => DomainSortKey(builder, assignment, slot).IndexOf('a', StringComparison.Ordinal) is >= 0 and var at
+        ? $", in another {assignment.Spec.Spread[at]} than its home" : "";
+}

@@ -1,0 +1,68 @@
+using Pryv.Consensus;
+using Pryv.Consensus.Replication;
+using Pryv.Consensus.Runner;
+using Pryv.Internal.V1;
+using Pryvd.Commands;
+using Pryvd.Model;
+
+namespace Pryvd.Sessions;
+
+/// <summary>
+/// Raises the cluster version before the first command that needs it. An older node stops applying at an unknown command and at
+/// the raise itself, so neither may reach the log while such a node exists or is being admitted.
+/// </summary>
+/// <param name="state">Returns the locally applied state.</param>
+/// <param name="confirm">Completes when all committed entries are applied locally; returns null if this node is not the
+/// leader.</param>
+/// <param name="propose">Writes a command to the log.</param>
+internal sealed class ClusterVersionRaiser(Func<ClusterState> state, Func<Task<LogIndex?>> confirm, Func<CommandEnvelope, Task<ProposalResult>> propose)
+{
+    private readonly SemaphoreSlim _lock = new(1);
+
+    /// <summary>Whether the command must be proposed through this class. Very few commands must.</summary>
+    public bool AppliesTo(CommandEnvelope command) =>
+        (CommandVersions.PreferredBy(command) is > CommandVersions.First and var wanted && wanted > (state().Cluster?.ClusterVersion ?? wanted)) || BringsOlderNode(command);
+
+    public async Task<ProposalResult> ProposeAsync(CommandEnvelope command)
+    {
+        await _lock.WaitAsync();
+        try
+        {
+            if (BringsOlderNode(command))
+            {
+                return await propose(command);
+            }
+
+            if (await confirm() is null)
+            {
+                return new ProposalResult(ProposalStatus.NotLeader, LogIndex.Zero, null, "leadership was lost");
+            }
+
+            return await RaiseAsync(command) ?? await propose(command);
+        }
+        finally
+        {
+            _lock.Release();
+        }
+    }
+
+    /// <summary>Raises the version if needed. Returns null if the command may now be proposed.</summary>
+    private async Task<ProposalResult?> RaiseAsync(CommandEnvelope command)
+    {
+        if (CommandVersions.CheckBeforePropose(state(), command, out var version) is { } rejection)
+        {
+            return new ProposalResult(ProposalStatus.Applied, LogIndex.Zero, rejection, null);
+        }
+
+        if (version == 0)
+        {
+            return null;
+        }
+
+        var raised = await propose(new CommandEnvelope { Actor = command.Actor, Cause = "all nodes understand it", RaiseClusterVersion = new RaiseClusterVersion { Version = version } });
+        return state().Cluster?.ClusterVersion >= version ? null : raised;
+    }
+
+    private static bool BringsOlderNode(CommandEnvelope command) =>
+        (command.AdmitNode?.Node?.CommandVersion ?? command.ReportNode?.CommandVersion) < CommandVersions.Known;
+}

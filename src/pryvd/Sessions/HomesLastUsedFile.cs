@@ -1,0 +1,45 @@
+using System.Globalization;
+using System.Text;
+using Pryvd.Hosting;
+
+namespace Pryvd.Sessions;
+
+/// <summary>
+/// Stores when this node's homes were last in use, in cluster time. The file is next to the homes because they may be on a
+/// different disk than the log, and in a quiet cluster the last log entry may be hours old.
+/// </summary>
+internal static class HomesLastUsedFile
+{
+    /// <summary>Returns null if the time was never written or the disk cannot be read.</summary>
+    public static long? Read(DataFolder folder)
+    {
+        try
+        {
+            return File.Exists(folder.HomesTimePath) && long.TryParse(File.ReadAllText(folder.HomesTimePath), NumberStyles.None, CultureInfo.InvariantCulture, out var timeMs) ? timeMs : null;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Removes a time that could not be updated, because it would make the disk look like an older image.</summary>
+    /// <returns>False if the disk refused that, too.</returns>
+    public static bool Forget(DataFolder folder)
+    {
+        try
+        {
+            File.Delete(folder.HomesTimePath);
+            return true;
+        }
+        catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Writes the time durably.</summary>
+    /// <exception cref="IOException">The write failed.</exception>
+    public static void Write(DataFolder folder, long timeMs) =>
+        DurableFile.Write(folder.HomesTimePath, Encoding.ASCII.GetBytes(timeMs.ToString(CultureInfo.InvariantCulture)), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+}

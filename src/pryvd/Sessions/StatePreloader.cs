@@ -1,0 +1,35 @@
+using Pryvd.Store;
+
+namespace Pryvd.Sessions;
+
+/// <summary>
+/// Opens the state store at startup in parallel with the ports, because loading a large state is the slowest step. The first
+/// session takes the store. Any step that runs before the session closes it, because that step may replace the state.
+/// </summary>
+internal sealed class StatePreloader : IAsyncDisposable
+{
+    private Task<StateStore>? _opening;
+
+    private StatePreloader(string folder) => _opening = Task.Run(() => StateStore.Open(folder));
+
+    public static StatePreloader Start(DataFolder folder) => new(folder.Path);
+
+    /// <summary>
+    /// Transfers ownership to the caller, who must dispose the store and handle a failure to open it. Returns null if the store
+    /// was already taken.
+    /// </summary>
+    public Task<StateStore>? Take() => Interlocked.Exchange(ref _opening, null);
+
+    public async ValueTask DisposeAsync()
+    {
+        if (Take() is { } opening)
+        {
+            // A failure is ignored here: the next attempt to open the store will report it.
+            await Task.WhenAny(opening);
+            if (opening.IsCompletedSuccessfully)
+            {
+                (await opening).Dispose();
+            }
+        }
+    }
+}

@@ -1,0 +1,89 @@
+using Pryvd.Model.Components;
+
+namespace Pryvd.Specs.Compose;
+
+/// <summary>
+/// The external inputs of a compose file, such as variables and other files. Paths are relative to the compose file.
+/// </summary>
+/// <param name="Variable">Returns a variable of the caller's environment, or null if it is not set.</param>
+/// <param name="File">Returns the text of a file, or null if it cannot be read.</param>
+/// <param name="IsFile">Returns true for a file, false for a folder, and null if the path does not exist.</param>
+public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<string, string?> File, Func<string, bool?> IsFile)
+{
+    /// <summary>Absolute path of the folder that contains the compose file. Its name is the default project name.</summary>
+    public string Folder { get; init; } = "";
+
+    /// <summary>
+    /// Lists the files below a folder in sorted order, up to one more than a part can have. Empty if there are none.
+    /// </summary>
+    public Func<string, IReadOnlyList<string>> FilesIn { get; init; } = _ => [];
+
+    /// <summary>Lists the files that match an absolute pattern such as <c>/etc/app/*.env</c>, in sorted order.</summary>
+    public Func<string, IReadOnlyList<string>> Glob { get; init; } = _ => [];
+
+    /// <summary>
+    /// Reads a file that is mounted into a container. Returns null if it is not text or exceeds the size limit of secrets.
+    /// </summary>
+    public Func<string, string?> ReadConfigFile { get; init; } = File;
+
+    /// <summary>Permissions of a file, in octal.</summary>
+    public Func<string, string> ModeOf { get; init; } = _ => "0644";
+
+    /// <summary>Converts a path to be relative to the component file, which may be in another folder.</summary>
+    public Func<string, string> FromComponent { get; init; } = path => path;
+
+    /// <summary>The time zone of the machine, such as <c>Europe/Paris</c>.</summary>
+    public string TimeZone { get; init; } = "UTC";
+
+    /// <summary>The override files, in order; null to use those that compose finds by default.</summary>
+    public IReadOnlyList<string>? OverrideFiles { get; init; }
+
+    /// <summary>The machine's architecture as container images name it, such as amd64.</summary>
+    public string Architecture { get; init; } = "";
+
+    /// <summary>Whether the caller copies the data of writable volumes, so that no notes about it are needed.</summary>
+    public bool IsTakenOver { get; init; }
+
+    /// <summary>
+    /// Whether the caller applies the component right away and stores its secrets in the cluster. Unset variables are then empty,
+    /// as in compose.
+    /// </summary>
+    public bool IsApplied { get; init; }
+
+    /// <summary>
+    /// The variables that the cluster stores for this component only, with their values. A secret that is among them keeps its
+    /// variable, and a variable is never reused for another value, because earlier versions of the component reference it.
+    /// </summary>
+    public IReadOnlyDictionary<string, string> StoredVariables { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>
+    /// The versions of the component that the cluster has, current version first. Their folders keep their names.
+    /// </summary>
+    public IReadOnlyList<ComponentSpec> Versions { get; init; } = [];
+
+    /// <summary>Normalizes a path: relative to the compose file if it is within that file's folder, otherwise absolute.</summary>
+    internal string NormalizePath(string path)
+    {
+        if (path.Length == 0 || path[0] == '~' || path.Contains('\\', StringComparison.Ordinal) || path.AsSpan(1).StartsWith(":"))
+        {
+            return path;
+        }
+
+        var clean = ProjectPath.Clean(path[0] == '/' ? path : $"./{path}");
+        var full = clean[0] != '/' && clean.StartsWith("..", StringComparison.Ordinal) ? Absolute(clean) : clean;
+        if (Folder.Length <= 1)
+        {
+            return full;
+        }
+
+        if (full == Folder)
+        {
+            return ".";
+        }
+
+        return ProjectPath.IsBelow(full, Folder) ? $".{full[Folder.Length..]}" : full;
+    }
+
+    /// <summary>Converts a path relative to the compose file to an absolute path.</summary>
+    internal string Absolute(string path) => path[0] == '/' || Folder.Length <= 1 ? path : ProjectPath.Clean($"{Folder}/{path}");
+}

@@ -1,0 +1,254 @@
+using System.Text.RegularExpressions;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Fields;
+
+namespace Pryvd.Specs.Compose;
+
+/// <summary>
+/// Interpolates the variables in a compose file, taking values first from the caller's environment and then from the <c>.env</c>
+/// file.
+/// </summary>
+internal sealed partial class ComposeInterpolator
+{
+    public const string DefaultFile = ".env";
+
+    private const string ProjectVariable = "COMPOSE_PROJECT_NAME";
+
+    // Private-use characters that do not occur in normal text. They enclose the name of a variable that the cluster substitutes.
+    private const char Open = '\ue000';
+    private const char Close = '\ue001';
+
+    /// <summary>A regular expression that matches the placeholders created by <see cref="Variable"/>.</summary>
+    public const string AnyVariable = "\ue000[^\ue001]*\ue001";
+
+    private readonly Func<string, string?> _outside;
+    private readonly ComposeEnvironment _environment;
+    private readonly Dictionary<string, FileContext> _sources = new(StringComparer.Ordinal);
+    private readonly SecretExtractor _secrets;
+    private readonly ExpansionBudget _budget = new();
+    private readonly SortedSet<string> _unset = new(StringComparer.Ordinal);
+    private readonly ImportNotes _notes;
+    private readonly bool _notesEachSecret;
+
+    /// <summary>Creates the interpolator.</summary>
+    /// <param name="notesEachSecret">Whether to add a note for each secret on how to set it.</param>
+    public ComposeInterpolator(ComposeEnvironment environment, ImportNotes notes, bool notesEachSecret = true)
+    {
+        _notesEachSecret = notesEachSecret;
+        _environment = environment;
+        _secrets = new SecretExtractor(environment);
+        _outside = environment.Variable;
+        _notes = notes;
+        var files = (environment.Variable("COMPOSE_ENV_FILES") ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        Main = CreateContext(new FileContext("", name => _outside(name) ?? ProjectNameVariable(name), name => PublicCallerValue(name) ?? ProjectNameVariable(name)), "", files.Length > 0 ? files : [DefaultFile]);
+    }
+
+    /// <summary>The context of the project's main file and its override files.</summary>
+    public FileContext Main { get; }
+
+    public string File => _notes.File;
+
+    /// <summary>The project name, which is also available as a variable; empty until it is known.</summary>
+    public string Project { get; set; } = "";
+
+    /// <summary>
+    /// The command-line option that scopes a variable to this component, which is where the cluster looks first.
+    /// </summary>
+    public string Scope => Project.Length > 0 ? $"--scope component/{Project} " : "";
+
+    /// <summary>Referenced variables that have neither a value nor a default.</summary>
+    public IReadOnlyCollection<string> Unset => _unset;
+
+    /// <summary>Returns null if the variable is not set.</summary>
+    public string? ValueOf(string name) => Main.ValueOf(name);
+
+    /// <summary>Returns the value that an instance gets for a variable, or null if it is not set.</summary>
+    /// <param name="at">Where the variable is referenced.</param>
+    public string? PublicValueOf(string name, SourcePosition at) => SourceAt(at).PublicValueOf(name);
+
+    /// <summary>Registers the context of a file.</summary>
+    public void Add(string file, FileContext source) => _sources[file] = source;
+
+    /// <summary>
+    /// Derives a context with another base folder, and with env files that supply the variables that the outer context lacks.
+    /// </summary>
+    public FileContext CreateContext(FileContext outer, string folder, IReadOnlyList<string> files)
+    {
+        if (files.Count == 0)
+        {
+            return outer with { Folder = folder };
+        }
+
+        var (values, publicValues) = (new Dictionary<string, string?>(StringComparer.Ordinal), new Dictionary<string, string?>(StringComparer.Ordinal));
+        foreach (var file in files)
+        {
+            var text = _environment.File(file) ?? "";
+            EnvFile.Read(text, outer.ValueOf, before: values).ToList().ForEach(variable => values[variable.Name] = variable.Value);
+            EnvFile.Read(text, outer.PublicValueOf, variable => Seal(variable, file), publicValues).ToList().ForEach(variable => publicValues[variable.Name] = variable.Value);
+        }
+
+        return new FileContext(folder, name => outer.ValueOf(name) ?? values.GetValueOrDefault(name), name => outer.PublicValueOf(name) ?? publicValues.GetValueOrDefault(name));
+    }
+
+    /// <summary>Converts a path to be relative to the main compose file.</summary>
+    /// <param name="at">Where the path is written.</param>
+    public string PathOf(string path, SourcePosition at) => SourceAt(at).Resolve(path);
+
+    private FileContext SourceAt(SourcePosition at) => at.File is { } file ? _sources.GetValueOrDefault(file, Main) : Main;
+
+    private string? ProjectNameVariable(string name) => name == ProjectVariable && Project.Length > 0 ? Project : null;
+
+    /// <summary>Returns the value that an instance gets for a variable from an env file, with secrets replaced.</summary>
+    public string Seal(EnvFile.Variable variable, string file) =>
+        _secrets.Seal(variable.Name, variable.Value!, variable.IsVerbatim ? $"sed -n s/^{variable.Name}=//p {file}" : null);
+
+    /// <summary>Returns the value that an instance gets for a variable set in the compose file, with secrets replaced.</summary>
+    public string Seal(string name, string value) => _secrets.Seal(name, value, null);
+
+    /// <inheritdoc cref="SecretExtractor.KeyOf"/>
+    public string KeyOf(string name, string value) => _secrets.KeyOf(name, value);
+
+    /// <inheritdoc cref="SecretExtractor.KeyForMissingValue"/>
+    public string KeyForMissingValue(string name)
+    {
+        _unset.Add(name);
+        return _secrets.KeyForMissingValue(name);
+    }
+
+    /// <summary>
+    /// Collects the secrets of all services in advance, because they may also appear in other values. Variables named like
+    /// secrets come first, so that their names are used everywhere.
+    /// </summary>
+    public void CollectSecrets(IEnumerable<(string Name, ComposeSection Settings)> services)
+    {
+        var found = new List<(string Name, Action Seal)>();
+        foreach (var (name, settings) in services)
+        {
+            Separators().Split($"{name} {PublicText(settings.Peek("image"))} {PublicText(settings.Peek("container_name"))}").ToList().ForEach(_secrets.AddPublicValue);
+            found.AddRange(EnvironmentPairsOf(settings).Where(pair => pair.Length == 2).Select(pair => (pair[0], (Action)(() => Seal(pair[0], pair[1])))));
+            found.AddRange(ServiceVariable.EnvFilesOf(settings, this).SelectMany(file => EnvFile.Read(_environment.File(file.Path) ?? "", Main.PublicValueOf).Where(variable => variable.Value is not null).Select(variable => (variable.Name, (Action)(() => Seal(variable, file.Path))))));
+        }
+
+        found.OrderByDescending(variable => SecretNames.LooksSecret(variable.Name)).ToList().ForEach(variable => variable.Seal());
+    }
+
+    private IEnumerable<string[]> EnvironmentPairsOf(ComposeSection service) => service.Peek("environment") switch
+    {
+        YamlMap map => map.Entries.Select(entry => new[] { entry.Key.Value, PublicText(entry.Value) }),
+        YamlList list => list.Items.Select(item => PublicText(item).Split('=', 2)),
+        _ => [],
+    };
+
+    /// <summary>Interpolates a value with secrets replaced, without adding notes about unset variables.</summary>
+    private string PublicText(YamlNode? node) => Fill(node, node is null ? Main.PublicValueOf : SourceAt(node.At).PublicValueOf, (_, name) => Variable(ClusterVariables.Prefix + name));
+
+    /// <inheritdoc cref="SecretExtractor.AddNotes"/>
+    public void NoteSecrets(string text, Action<string, string> addNote)
+    {
+        if (_notesEachSecret)
+        {
+            _secrets.AddNotes(text, addNote);
+        }
+    }
+
+    /// <inheritdoc cref="SecretExtractor.ReferencedIn"/>
+    public IReadOnlyDictionary<string, string> SecretsIn(string component) => _secrets.ReferencedIn(component);
+
+    /// <summary>Interpolates a scalar. Returns empty for other nodes. Unset variables become empty.</summary>
+    public string Interpolate(YamlNode? node) => Fill(node, node is null ? ValueOf : SourceAt(node.At).ValueOf, EmptyWithNote);
+
+    /// <summary>Returns the text of a scalar with a <see cref="Variable"/> placeholder for each variable.</summary>
+    public string Unfilled(YamlNode? node) => Fill(node, Variable, (_, name) => Variable(name));
+
+    /// <summary>
+    /// Interpolates a value for an instance. Unset required variables become cluster variables. When a component file is written
+    /// instead of applied, all unset variables do.
+    /// </summary>
+    public string ForInstance(YamlNode? node)
+    {
+        var filled = Fill(node, node is null ? Main.PublicValueOf : SourceAt(node.At).PublicValueOf, _environment.IsApplied ? EmptyWithNote : ClusterVariableFor, ClusterVariableFor);
+        filled = _secrets.ReplaceKnownSecrets(filled);
+        NoteSecrets(filled, (name, advice) => _notes.Add(node!.At, name, advice));
+        return filled;
+
+        string ClusterVariableFor(YamlText text, string name)
+        {
+            var key = KeyForMissingValue(name);
+            _notes.Add(text.At, name, $"has no value; set it with 'pryvd var set {Scope}{key}=VALUE' (for a password, use --secret {key}=@FILE), or set it in the file .env and import again");
+            return Variable(ClusterVariables.Prefix + key);
+        }
+    }
+
+    /// <summary>
+    /// Like <see cref="ForInstance"/>, but also replaces secrets embedded in the text, as in a command argument.
+    /// </summary>
+    public string ForArgument(YamlNode? node)
+    {
+        var filled = ReplaceSecrets(ForInstance(node));
+        NoteSecrets(filled, (name, advice) => _notes.Add(node!.At, name, advice));
+        return filled;
+    }
+
+    /// <summary>
+    /// Interpolates a value outside commands and the environment, such as a label, with secrets replaced. Unset variables become
+    /// empty.
+    /// </summary>
+    public string FillWithoutSecrets(YamlNode node)
+    {
+        Interpolate(node);
+        return _secrets.ReplaceKnownSecrets(Fill(node, SourceAt(node.At).PublicValueOf, (_, _) => ""));
+    }
+
+    /// <summary>Replaces a command argument with a cluster variable if it follows a secret option such as --password.</summary>
+    public string SealOptionValue(string option, string argument) => _secrets.SealOptionValue(option, argument);
+
+    /// <summary>Replaces the secrets in a text of the project with cluster variables.</summary>
+    public string ReplaceSecrets(string text) => _secrets.ReplaceSecrets(text);
+
+    /// <summary>
+    /// Returns the placeholder for an instance or cluster variable. <see cref="ForComponent"/> later converts it to component
+    /// file syntax.
+    /// </summary>
+    public static string Variable(string name) => $"{Open}{name}{Close}";
+
+    /// <summary>Whether the text is exactly one variable placeholder.</summary>
+    public static bool IsVariable(string text) => text.StartsWith(Open) && text.IndexOf(Close, StringComparison.Ordinal) == text.Length - 1;
+
+    public static bool HasVariable(string text) => text.Contains(Open);
+
+    /// <summary>Returns the distinct names of the placeholders in a text.</summary>
+    public static IReadOnlyList<string> NamesIn(string text) => [.. Regex.Matches(text, AnyVariable, RegexOptions.CultureInvariant).Select(found => found.Value[1..^1]).Distinct(StringComparer.Ordinal)];
+
+    /// <summary>Converts a text to component file syntax, where <c>${NAME}</c> is a variable.</summary>
+    public static string ForComponent(string text)
+    {
+        // An unclosed brace is harmless after the last variable. Before it, the variable's own brace would close it, so it must
+        // be escaped.
+        var end = text.LastIndexOf(Close) + 1;
+        return (Placeholders.Escape(text[..end] + "}")[..^1] + Placeholders.Escape(text[end..])).Replace($"{Open}", "${", StringComparison.Ordinal).Replace(Close, '}');
+    }
+
+    /// <summary>Converts a text with cluster variable placeholders to a Liquid template.</summary>
+    public static string ForTemplate(string text) =>
+        Braces().Replace(text, """{{ "{" }}""").Replace($"{Open}{ClusterVariables.Prefix}", "{{ var[\"", StringComparison.Ordinal).Replace($"{Close}", "\"] }}", StringComparison.Ordinal);
+
+    // Matches the braces that would start a Liquid tag or expression.
+    [GeneratedRegex(@"\{(?=[{%\ue000])", RegexOptions.CultureInvariant)]
+    private static partial Regex Braces();
+
+    [GeneratedRegex("[^A-Za-z0-9_]+", RegexOptions.CultureInvariant)]
+    private static partial Regex Separators();
+
+    private string? PublicCallerValue(string name) => _outside(name) is { } value ? _secrets.Seal(name, value, $"printenv {name}") : null;
+
+    private string EmptyWithNote(YamlText text, string name)
+    {
+        _unset.Add(name);
+        _notes.Add(text.At, name, "has no value and is left empty, as in compose; if it needs one, set it in the file .env next to the compose file, and run this command again");
+        return "";
+    }
+
+    private string Fill(YamlNode? node, Func<string, string?> valueOf, Func<YamlText, string, string> onUnset, Func<YamlText, string, string>? onRequiredUnset = null) =>
+        node is YamlText { IsNull: false } text ? new Interpolation(valueOf, name => onUnset(text, name), _budget, name => (onRequiredUnset ?? onUnset)(text, name)).Fill(text.Value) : "";
+}

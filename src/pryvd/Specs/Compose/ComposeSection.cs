@@ -1,0 +1,139 @@
+using Pryvd.Model.Fields;
+
+namespace Pryvd.Specs.Compose;
+
+/// <summary>A map in a compose file. It tracks which keys the import uses, so that the unused ones can get a note.</summary>
+/// <param name="map">Null if the section does not exist.</param>
+internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpolator, ImportNotes notes)
+{
+    private readonly HashSet<string> _taken = new(StringComparer.Ordinal);
+
+    public bool Exists => map is not null;
+
+    /// <summary>Marks a key as used and returns its value, or null if it is missing or empty.</summary>
+    public YamlNode? Take(string key)
+    {
+        _taken.Add(key);
+        return map?.Find(key) is var value and not YamlText { IsNull: true } ? value : null;
+    }
+
+    /// <summary>Returns the value of a key without marking it as used.</summary>
+    public YamlNode? Peek(string key) => map?.Find(key);
+
+    /// <summary>Returns the text of a value with its variables interpolated.</summary>
+    public string Fill(YamlNode value) => interpolator.Interpolate(value);
+
+    /// <summary>Returns the interpolated text of a value, with secrets replaced by cluster variables.</summary>
+    public string FillWithoutSecrets(YamlNode value) => interpolator.FillWithoutSecrets(value);
+
+    /// <inheritdoc cref="SecretExtractor.Seal"/>
+    public string Seal(string name, string value) => interpolator.Seal(name, value);
+
+    /// <inheritdoc cref="SecretExtractor.KeyOf"/>
+    public string KeyOf(string name, string value) => interpolator.KeyOf(name, value);
+
+    /// <inheritdoc cref="SecretExtractor.KeyForMissingValue"/>
+    public string KeyForMissingValue(string name) => interpolator.KeyForMissingValue(name);
+
+    /// <inheritdoc cref="ComposeInterpolator.Scope"/>
+    public string Scope => interpolator.Scope;
+
+    /// <summary>Replaces the secrets in a text of the project with cluster variables.</summary>
+    public string ReplaceSecrets(string text) => interpolator.ReplaceSecrets(text);
+
+    /// <summary>Returns the secrets that a text references, by variable name.</summary>
+    public IReadOnlyDictionary<string, string> SecretsIn(string text) => interpolator.SecretsIn(Compose.ComposeInterpolator.ForComponent(text));
+
+    /// <summary>Returns a variable from the environment or the <c>.env</c> file, or null if it is not set.</summary>
+    public string? Variable(string name) => interpolator.ValueOf(name);
+
+    /// <summary>Returns the value that an instance gets for a variable, with secrets replaced; null if it is not set.</summary>
+    public string? PublicValueOf(string name) => interpolator.Main.PublicValueOf(name);
+
+    /// <summary>
+    /// Returns the labels as NAME=VALUE, without marking the key as used. For duplicate names the last one wins, as with override
+    /// files.
+    /// </summary>
+    public IReadOnlyList<string> Labels() => Peek("labels") switch
+    {
+        YamlMap labels => [.. labels.Entries.Select(entry => $"{entry.Key.Value}={Fill(Scalar(entry.Value))}")],
+        YamlList labels => [.. labels.Items.Select(Fill).GroupBy(label => label.Split('=')[0], StringComparer.Ordinal).Select(same => same.Last())],
+        _ => [],
+    };
+
+    /// <summary>The text of a key; null when it is missing or empty.</summary>
+    public string? Text(string key) => interpolator.Interpolate(Take(key)) is { Length: > 0 } text ? text : null;
+
+    /// <summary>Returns a path relative to the main compose file, or null if the key is missing or empty.</summary>
+    public string? Path(string key) => Text(key) is { } path ? interpolator.PathOf(path, Peek(key)!.At) : null;
+
+    public bool IsTrue(string key) => Text(key)?.ToLowerInvariant() is "true" or "yes" or "on" or "y";
+
+    /// <summary>Normalizes an unquoted number or Boolean the way compose does.</summary>
+    public static YamlNode Scalar(YamlNode value) => value is YamlText { IsPlain: true } plain ? plain with { Value = PlainScalar.Normalize(plain.Value) } : value;
+
+    /// <summary>The items of a list; a value that is no list counts as one item.</summary>
+    public IReadOnlyList<YamlNode> Items(string key) => Take(key) switch
+    {
+        null => [],
+        YamlList list => list.Items,
+        var single => [single],
+    };
+
+    public IReadOnlyList<string> Strings(string key) => [.. Items(key).Select(interpolator.Interpolate)];
+
+    /// <summary>Returns the arguments of a command, which may contain cluster variables.</summary>
+    public IReadOnlyList<string> Arguments(string key)
+    {
+        var arguments = Items(key).Select(interpolator.ForArgument).ToList();
+        return [.. arguments.Select((argument, at) => at == 0 ? argument : interpolator.SealOptionValue(arguments[at - 1], argument))];
+    }
+
+    public ComposeSection Child(string key) => new(Take(key) as YamlMap, interpolator, notes);
+
+    public ComposeSection Wrap(YamlMap item) => new(item, interpolator, notes);
+
+    /// <summary>Reads a quantity. An invalid one is skipped with a note.</summary>
+    /// <param name="read">Converts the text; returns null if it is invalid.</param>
+    /// <param name="expected">Describes the expected value, for the note.</param>
+    public string? Amount(string key, Func<string, string?> read, string expected)
+    {
+        if (Text(key) is not { } text)
+        {
+            return null;
+        }
+
+        var amount = read(text);
+        if (amount is null)
+        {
+            AddNote(key, $"'{Model.Clip.To(text, 64)}' is not {expected}, and was left out");
+        }
+
+        return amount;
+    }
+
+    /// <summary>Returns the position of a key, or of the map if the key is missing.</summary>
+    public SourcePosition PositionOf(string key) => map?.Entries.FirstOrDefault(entry => entry.Key.Value == key).Key?.At ?? map?.At ?? default;
+
+    public void AddNote(string key, string advice) => notes.Add(PositionOf(key), key, advice);
+
+    /// <summary>Adds the standard advice for a key that has no equivalent.</summary>
+    public void NoteUnsupported(string key, string path) => notes.AddUnusedKey(PositionOf(key), key, path);
+
+    public void AddNote(SourcePosition at, string key, string advice) => notes.Add(at, key, advice);
+
+    public void AddNote(ServiceVariable variable, string advice) => notes.Add(new ImportNote(variable.File ?? notes.File, variable.Line, variable.Name, advice));
+
+    /// <summary>Adds notes for all unused keys, except extensions and empty values.</summary>
+    /// <param name="prefix">The parent keys of this map, such as <c>deploy.</c></param>
+    public void NoteUnusedKeys(string prefix = "")
+    {
+        foreach (var (key, value) in map?.Entries ?? [])
+        {
+            if (!_taken.Contains(key.Value) && !key.Value.StartsWith("x-", StringComparison.Ordinal) && value is not (YamlText { IsNull: true } or YamlList { Items.Count: 0 } or YamlMap { Entries.Count: 0 }))
+            {
+                notes.AddUnusedKey(key.At, key.Value, prefix + key.Value);
+            }
+        }
+    }
+}

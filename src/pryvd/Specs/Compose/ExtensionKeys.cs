@@ -1,0 +1,58 @@
+using Pryvd.Model.Fields;
+using Pryvd.Specs.Yaml;
+
+namespace Pryvd.Specs.Compose;
+
+/// <summary>
+/// Handles the <c>x-pryvd</c> extension, which compose ignores. It holds component file keys that have no compose equivalent: at
+/// the top level for the component, and in a service for its part. This keeps the compose file the single source of truth.
+/// </summary>
+internal static class ExtensionKeys
+{
+    private const string ExtensionKey = "x-pryvd";
+    private const string Parts = "parts";
+
+    /// <summary>Number of levels of a component or part that are merged. Deeper values are replaced.</summary>
+    private const int MergeDepth = 2;
+
+    /// <summary>Merges the extension keys into a generated component. They take precedence over the generated values.</summary>
+    /// <param name="component">The component file generated from the project.</param>
+    /// <param name="project">The compose file, merged with its overrides.</param>
+    public static string MergeInto(string component, YamlMap project)
+    {
+        var services = project.Find("services") is YamlMap map ? map.Entries.Select(entry => (Name: entry.Key.Value, Own: (entry.Value as YamlMap)?.Find(ExtensionKey) as YamlMap)).ToList() : [];
+        if (project.Find(ExtensionKey) is not YamlMap && services.TrueForAll(service => service.Own is null))
+        {
+            return component;
+        }
+
+        // A component that is too large to parse is returned unchanged and rejected later.
+        if (YamlTreeReader.Read("", component).Documents is not [YamlMap root])
+        {
+            return component;
+        }
+
+        var known = root.Find(Parts) as YamlMap;
+        return SpecYaml.Format(services.Where(service => service.Own is not null && known?.Find(service.Name) is not null)
+            .Select(service => YamlNodes.Map((Parts, YamlNodes.Map((service.Name, service.Own)))))
+            .Aggregate(project.Find(ExtensionKey) is YamlMap own ? Merge(root, own, MergeDepth) : root, (all, part) => Merge(all, part, MergeDepth)));
+    }
+
+    /// <summary>
+    /// Returns the position of a key that sets the component name, or null. The name must be the project's, because that
+    /// identifies its containers.
+    /// </summary>
+    public static SourcePosition? FindRename(YamlMap project) =>
+        (project.Find(ExtensionKey) as YamlMap)?.Entries.Where(entry => entry.Key.Value == "component").Select(entry => (SourcePosition?)entry.Key.At).FirstOrDefault();
+
+    private static YamlMap Merge(YamlMap lower, YamlMap upper, int depth) => depth == 0 ? upper : lower with
+    {
+        Entries =
+        [
+            .. lower.Entries.Select(entry => upper.Find(entry.Key.Value) is not { } other ? entry : KeyValuePair.Create(entry.Key, entry.Value is YamlMap one && other is YamlMap two
+                ? Merge(one, two, entry.Key.Value == Parts ? MergeDepth + 1 : depth - 1)
+                : other)),
+            .. upper.Entries.Where(entry => lower.Find(entry.Key.Value) is null),
+        ],
+    };
+}

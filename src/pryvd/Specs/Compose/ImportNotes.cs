@@ -1,0 +1,44 @@
+using Pryvd.Model.Fields;
+
+namespace Pryvd.Specs.Compose;
+
+/// <summary>
+/// Collects the notes that an import shows to the user. Identical advice for several lines is merged into one note.
+/// </summary>
+/// <param name="file">The compose file.</param>
+/// <param name="advice">Returns the advice for a key that has no equivalent, or null for no note.</param>
+internal sealed class ImportNotes(string file, Func<string, string?> advice)
+{
+    private readonly List<ImportNote> _notes = [];
+
+    public string File => file;
+
+    public void Add(SourcePosition at, string key, string advice) => Add(new ImportNote(at.File ?? file, at.Line, key, advice));
+
+    /// <summary>Adds the advice for a key that the import did not use.</summary>
+    /// <param name="path">The key with its parent keys, such as <c>deploy.labels</c>.</param>
+    public void AddUnusedKey(SourcePosition at, string key, string path)
+    {
+        if (advice(path) is { } text)
+        {
+            Add(at, key, text);
+        }
+    }
+
+    public void Add(ImportNote note) => _notes.Add(note);
+
+    /// <summary>Returns the notes, sorted by file and line.</summary>
+    public IReadOnlyList<ImportNote> All() =>
+    [
+        .. _notes.Distinct().OrderBy(note => note.File != file).ThenBy(note => note.File, StringComparer.Ordinal).ThenBy(note => note.Line)
+            .GroupBy(note => (note.File, note.Key, note.Advice))
+            .Select(same => same.First() with { Advice = same.Key.Advice + Also([.. same.Skip(1).Select(note => note.Line)]) }),
+    ];
+
+    private static string Also(IReadOnlyList<int> lines) => lines.Count switch
+    {
+        0 => "",
+        1 => $" (also line {lines[0]})",
+        _ => $" (also lines {string.Join(", ", lines)})",
+    };
+}

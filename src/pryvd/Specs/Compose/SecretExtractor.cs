@@ -1,0 +1,196 @@
+using System.Text.RegularExpressions;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Specs.Compose;
+
+/// <summary>
+/// Extracts passwords and keys from a compose file, its related files and the importing user's environment. Component files are
+/// shared and kept in git, so each secret is replaced with a cluster variable, and a note explains how to set it.
+/// </summary>
+/// <param name="environment">Provides the secrets that the cluster already stores.</param>
+internal sealed partial class SecretExtractor(ComposeEnvironment environment)
+{
+    /// <summary>Shorter secrets are not searched for in general text, because they could match something else.</summary>
+    private const int MinSearchLength = 6;
+
+    /// <summary>
+    /// A secret of at least this length that mixes letters and other characters is assumed not to be part of another word.
+    /// </summary>
+    private const int MinUnambiguousLength = 8;
+
+    private const int MaxNameLength = 200;
+
+    private readonly Dictionary<string, (string Value, string Command)> _known = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Name, string Value), string> _keys = [];
+    private readonly Dictionary<string, string> _byValue = new(StringComparer.Ordinal);
+    private readonly ILookup<string, string> _storedKeysByValue = environment.StoredVariables.OrderBy(item => item.Key.Length).ThenBy(item => item.Key, StringComparer.Ordinal).ToLookup(item => item.Value, item => item.Key, StringComparer.Ordinal);
+    private readonly IReadOnlyList<string> _currentKeys = environment.Versions is [var current, ..] ? [.. ClusterVariables.KeysOf(current).Concat(TemplateVariables.RequiredBy(current)).Order(StringComparer.Ordinal)] : [];
+    private readonly Dictionary<string, string> _missingValueKeys = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _taken = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _numbers = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _publicValues = new(StringComparer.Ordinal);
+
+    /// <summary>Returns a variable's value with its secrets replaced by cluster variables.</summary>
+    /// <param name="command">A shell command that prints the value; null if the user must put it into a file.</param>
+    public string Seal(string name, string value, string? command)
+    {
+        if (PublicVariableName().IsMatch(name))
+        {
+            AddPublicValue(value);
+        }
+
+        if (Flag().IsMatch(value))
+        {
+            return value;
+        }
+
+        if (SecretNames.LooksSecret(name))
+        {
+            return Extract(name, value, command);
+        }
+
+        return SecretScanner.Replace(UrlPassword().Replace(value, password => Extract($"{name}_PASSWORD", password.Value, null)), (setting, secret) => Reference($"{name}_{setting}", secret));
+    }
+
+    /// <summary>Replaces the secrets in a command or configuration text with cluster variables.</summary>
+    public string ReplaceSecrets(string text) => SecretScanner.Replace(ReplaceKnownSecrets(text), Reference);
+
+    /// <inheritdoc cref="ComposeInterpolator.SealOptionValue"/>
+    public string SealOptionValue(string option, string word) => SecretScanner.IsSecretArgument(option, word) ? Reference(option.TrimStart('-'), word) : word;
+
+    /// <summary>
+    /// Records a value that is not secret, such as a user name. Example passwords often equal such a value, so finding it in a
+    /// text does not indicate a secret.
+    /// </summary>
+    public void AddPublicValue(string word) => _publicValues.Add(word);
+
+    private string Reference(string name, string value) => _byValue.TryGetValue(value, out var key) ? ComposeInterpolator.Variable(ClusterVariables.Prefix + key) : Extract(name, value, null);
+
+    /// <summary>
+    /// Replaces a secret with a cluster variable. A value that already references a variable is left unchanged.
+    /// </summary>
+    private string Extract(string name, string value, string? command) => ComposeInterpolator.HasVariable(value) ? value : ComposeInterpolator.Variable(ClusterVariables.Prefix + KeyOf(name, value, command));
+
+    /// <summary>Returns the name of the cluster variable for a secret.</summary>
+    /// <param name="command">See <see cref="Seal"/>.</param>
+    public string KeyOf(string name, string value, string? command = null)
+    {
+        var baseName = Sanitize(name);
+        if (!_keys.TryGetValue((baseName, value), out var key))
+        {
+            key = _storedKeysByValue[value].FirstOrDefault(known => IsVariantOf(known, baseName) && !_missingValueKeys.ContainsValue(known)) ?? AllocateKey(baseName, isNew: true);
+            _taken.Add(key);
+            _known[key] = (value, command is null ? $"'pryvd var set --secret --string {key}=@FILE', with a file that has only the value" : $"'{command} | pryvd var set --secret --string {key}=-'");
+            _keys[(baseName, value)] = key;
+            _byValue.TryAdd(value, key);
+        }
+
+        return key;
+    }
+
+    /// <summary>
+    /// Returns the variable that the user must set in the cluster, because the import does not have its value. Reuses the current
+    /// version's variable if there is one. No other value is assigned to that variable.
+    /// </summary>
+    public string KeyForMissingValue(string name)
+    {
+        if (!_missingValueKeys.TryGetValue(name, out var key))
+        {
+            var baseName = Sanitize(name);
+            key = _missingValueKeys[name] = _currentKeys.FirstOrDefault(known => IsVariantOf(known, baseName) && !_taken.Contains(known)) ?? AllocateKey(baseName, isNew: false);
+            _taken.Add(key);
+        }
+
+        return key;
+    }
+
+    /// <summary>Whether the key is the base name, with or without a numeric suffix.</summary>
+    private static bool IsVariantOf(string key, string baseName) => key.StartsWith(baseName, StringComparison.Ordinal) && NumericSuffix().IsMatch(key[baseName.Length..]);
+
+    private static string Sanitize(string name) => InvalidCharacters().Replace(Model.Clip.To(name, MaxNameLength), "_");
+
+    /// <summary>
+    /// Returns an unused key, adding a numeric suffix if needed. Different files, or different versions of a file, may give one
+    /// name different values.
+    /// </summary>
+    /// <param name="isNew">Whether the key is being assigned a value now.</param>
+    private string AllocateKey(string name, bool isNew)
+    {
+        var key = name;
+        while (!_taken.Add(key) || (isNew && environment.StoredVariables.ContainsKey(key)))
+        {
+            _numbers[name] = _numbers.GetValueOrDefault(name, 1) + 1;
+            key = $"{name}_{_numbers[name]}";
+        }
+
+        return key;
+    }
+
+    /// <summary>Replaces the already known secrets wherever they appear in a text.</summary>
+    public string ReplaceKnownSecrets(string text)
+    {
+        foreach (var (key, (value, _)) in _known.Where(secret => secret.Value.Value.Length > 0 && text.Contains(secret.Value.Value, StringComparison.Ordinal)).OrderByDescending(secret => secret.Value.Value.Length))
+        {
+            text = Regex.Replace(text, $"{ComposeInterpolator.AnyVariable}|{PatternFor(value)}", match => ComposeInterpolator.HasVariable(match.Value) ? match.Value : ComposeInterpolator.Variable(ClusterVariables.Prefix + key), RegexOptions.CultureInvariant);
+        }
+
+        return text;
+    }
+
+    /// <summary>
+    /// Returns the pattern that finds a secret in text. A plain word matches only in value position: alone, in quotes, or after a
+    /// separator or an option. A short value, or one that is also public, matches only as in -pWORD.
+    /// </summary>
+    private string PatternFor(string value)
+    {
+        if (value.Length < MinSearchLength || _publicValues.Contains(value))
+        {
+            return $@"(?<=(?:^|\s)-p){Regex.Escape(value)}(?![\w-]|\.\w)";
+        }
+
+        if (value.Length >= MinUnambiguousLength && value.Any(char.IsAsciiLetter) && !value.All(char.IsAsciiLetter))
+        {
+            return Regex.Escape(value);
+        }
+
+        return $@"(?:(?<=^|[""'=:@])|(?<=(?:^|\s)--?[\w-]+ ?)){Regex.Escape(value)}(?![\w-]|\.\w)";
+    }
+
+    /// <summary>Returns the secrets that a component file references, with their values.</summary>
+    public IReadOnlyDictionary<string, string> ReferencedIn(string component) =>
+        _known.Where(secret => component.Contains($"${{{ClusterVariables.Prefix}{secret.Key}}}", StringComparison.Ordinal)).ToDictionary(secret => secret.Key, secret => secret.Value.Value, StringComparer.Ordinal);
+
+    /// <summary>Returns the command that stores all secrets of a file in the cluster, each scoped to its component.</summary>
+    /// <param name="files">The file paths. A name with spaces, such as "standard input", is not a path and becomes "-".</param>
+    public static string Command(params IReadOnlyList<string> files) => $"'pryvd component import {string.Join(' ', files.Select(file => file.Contains(' ', StringComparison.Ordinal) ? "-" : file))} --secrets | pryvd var import -'";
+
+    /// <summary>Adds a note on how to set each secret that a text references.</summary>
+    /// <param name="text">Text from a component.</param>
+    /// <param name="addNote">Receives the secret's name and the advice.</param>
+    /// <param name="how">The instructions to give; null to use each secret's own command.</param>
+    public void AddNotes(string text, Action<string, string> addNote, string? how = null)
+    {
+        foreach (var (key, (_, command)) in _known.Where(secret => text.Contains(ComposeInterpolator.Variable(ClusterVariables.Prefix + secret.Key), StringComparison.Ordinal)))
+        {
+            addNote(key, $"looks like a secret, so it was left out of the file; {how ?? $"set it in the cluster with {command}"}");
+        }
+    }
+
+    [GeneratedRegex(@"(?<=://[^/\s:@]*:)[^/\s@]+(?=@)", RegexOptions.CultureInvariant)]
+    private static partial Regex UrlPassword();
+
+    [GeneratedRegex("^(|true|false|yes|no|on|off|null|none|[01])$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
+    private static partial Regex Flag();
+
+    // Names of variables whose values are not secret and also appear elsewhere.
+    [GeneratedRegex("(USER|NAME|LOGIN|DB|DATABASE|SCHEMA|HOST)$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
+    private static partial Regex PublicVariableName();
+
+    // The suffix that distinguishes different values of one name.
+    [GeneratedRegex("^(_[0-9]+)?$", RegexOptions.CultureInvariant)]
+    private static partial Regex NumericSuffix();
+
+    [GeneratedRegex("[^A-Za-z0-9._-]+", RegexOptions.CultureInvariant)]
+    private static partial Regex InvalidCharacters();
+}

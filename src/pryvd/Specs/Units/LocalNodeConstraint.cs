@@ -1,0 +1,33 @@
+using Pryvd.Model.Fields;
+using Pryvd.Specs.Compose;
+using Pryvd.Specs.Yaml;
+
+namespace Pryvd.Specs.Units;
+
+/// <summary>
+/// Pins an imported component to the machine that it comes from. Its programs and files are on that machine and unknown to the
+/// cluster, so it stays there until the user removes the constraint.
+/// </summary>
+internal static class LocalNodeConstraint
+{
+    private const string Settings = "/etc/pryvd/pryvd.yaml";
+
+    /// <summary>Writes the constraint.</summary>
+    /// <param name="addNote">Receives a note if the machine's name is unknown.</param>
+    public static void Write(ComponentFileWriter component, ComposeEnvironment environment, Action<string> addNote)
+    {
+        if (NodeName(environment) is { Length: > 0 } name)
+        {
+            component.AddUnquoted("constraints", $"[{{ tag: node, is: {YamlQuoting.Format(name)} }}]  # delete this line when other nodes have its programs and files, too");
+        }
+        else
+        {
+            addNote("can be placed on any node, but its programs and files may exist only on this machine; 'constraints: [{ tag: node, is: NAME }]' keeps it here");
+        }
+    }
+
+    /// <summary>Determines the node name as the daemon does: from its settings, or else from the host name.</summary>
+    public static string NodeName(ComposeEnvironment environment) =>
+        YamlTreeReader.Read(Settings, environment.File(Settings) ?? "").Documents.OfType<YamlMap>().Select(settings => settings.Text("name")).FirstOrDefault(name => name.Length > 0)
+        ?? MachineInfo.HostName(environment).ToLowerInvariant().Split('.')[0];
+}

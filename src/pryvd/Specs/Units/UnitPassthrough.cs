@@ -1,0 +1,115 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Pryvd.Model.Components;
+using Pryvd.Specs.Compose;
+
+namespace Pryvd.Specs.Units;
+
+/// <summary>
+/// Writes the settings that a component keeps under their systemd names, because component files have no equivalent for them.
+/// </summary>
+/// <param name="isJob">Whether the unit runs to completion.</param>
+/// <param name="group">The user's primary group, which does not need to be written.</param>
+internal sealed partial class UnitPassthrough(UnitSettings unit, UnitManager manager, bool isJob, string group, ComposeEnvironment environment)
+{
+    private const string WorkingDirectory = "WorkingDirectory";
+    private const string ExecStartPre = "ExecStartPre";
+
+    /// <summary>Settings that are omitted for a job, because its script covers them or they have no effect on it.</summary>
+    private static readonly HashSet<string> ServiceOnlySettings =
+        ["Type", "PIDFile", "GuessMainPID", "BusName", "NotifyAccess", "WatchdogSec", ExecStartPre, "ExecStartPost", "ExecReload", "ExecStop", "ExecStopPost", "ExecCondition", "TimeoutStartSec", "KillMode"];
+
+    /// <summary>Folder settings that resolve to different paths in a user manager than in the system manager.</summary>
+    private static readonly Dictionary<string, char> Folders = new() { ["RuntimeDirectory"] = 't', ["StateDirectory"] = 'S', ["CacheDirectory"] = 'C', ["LogsDirectory"] = 'L', ["ConfigurationDirectory"] = 'E' };
+
+    public void Write(ComponentFileWriter component)
+    {
+        var passthrough = PassthroughSettings().ToList();
+        if (passthrough.Count == 0)
+        {
+            return;
+        }
+
+        component.Group("unit", () =>
+        {
+            foreach (var (name, values) in passthrough)
+            {
+                if (values is [var only])
+                {
+                    Write(component, name, only);
+                }
+                else
+                {
+                    component.Add(name, values);
+                }
+            }
+        });
+    }
+
+    /// <summary>Writes a setting, with systemd Booleans converted to YAML.</summary>
+    private static void Write(ComponentFileWriter component, string name, string text)
+    {
+        if (text is "yes" or "true" or "on" or "no" or "false" or "off")
+        {
+            component.Add(name, text is "yes" or "true" or "on");
+        }
+        else
+        {
+            component.Add(name, text);
+        }
+    }
+
+    private IEnumerable<(string Name, IReadOnlyList<string> Texts)> PassthroughSettings()
+    {
+        var mkdirCommands = manager.Owner is null ? [] : Folders.SelectMany(folder => unit.Take(folder.Key).SelectMany(unit.Tokens).Select(name => $"/usr/bin/mkdir -p {manager.FolderOf(folder.Value)}/{name}")).ToList();
+        var names = unit.Names.Where(SystemdSettings.All.Contains).Concat(mkdirCommands.Count > 0 ? [ExecStartPre] : []).Distinct();
+        foreach (var name in names.Where(name => !(isJob && ServiceOnlySettings.Contains(name)) && !(manager.Owner is not null && Folders.ContainsKey(name))))
+        {
+            var settings = unit.Take(name);
+            var values = (SystemdSettings.IsList(name) ? settings : settings.TakeLast(1)).Where(setting => IsNeeded(name, setting.Value)).Select(unit.ExpandForUnit);
+            IReadOnlyList<string> all = [.. name == ExecStartPre ? mkdirCommands : [], .. values];
+            if (all.Count > 0)
+            {
+                NoteDifferences(name, all[^1]);
+                yield return (name, [.. all.Select(ComposeInterpolator.ForComponent)]);
+            }
+        }
+
+        if (unit.Text(WorkingDirectory) is null)
+        {
+            // By default an instance starts in its own folder, where the program would not find the files that it wrote under
+            // systemd.
+            yield return (WorkingDirectory, [manager.Owner?.Home ?? "/"]);
+        }
+
+        if (!unit.Names.Contains("TimeoutStartSec") && !isJob && unit.Take("TimeoutSec") is [.., var both])
+        {
+            yield return ("TimeoutStartSec", [unit.ExpandForUnit(both)]);
+        }
+    }
+
+    private void NoteDifferences(string name, string text)
+    {
+        if (name is "StandardOutput" or "StandardError")
+        {
+            unit.AddNote(name, $"output goes to '{Model.Clip.To(text, 64)}' as before, so 'pryvd logs' does not show it");
+        }
+        else if (name == "LimitNOFILE" && MachineInfo.MaxOpenFiles(environment) is { } max && text.Split(':').Any(part => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var files) && files > max))
+        {
+            unit.AddNote(name, $"is more than this machine allows, so systemd lowers it to {max}");
+        }
+    }
+
+    /// <summary>Returns false for a value that a component has by default.</summary>
+    private bool IsNeeded(string name, string value) => name switch
+    {
+        "Type" => value is "forking" or "notify" or "notify-reload" or "dbus",
+        SystemdSettings.Stop => !UnitSignals.IsKill(value, out _),
+        "Group" => value != group,
+        "StandardOutput" or "StandardError" => OwnOutput().IsMatch(value),
+        _ => true,
+    };
+
+    [GeneratedRegex("^(file|append|truncate|null|tty|fd|socket)", RegexOptions.CultureInvariant)]
+    private static partial Regex OwnOutput();
+}

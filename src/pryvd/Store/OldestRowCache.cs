@@ -1,0 +1,104 @@
+namespace Pryvd.Store;
+
+/// <summary>
+/// Caches the oldest rows of a table, read ahead in pages, so that checking them before each command is cheap. New rows are
+/// inserted in sort order, so every node sees the same oldest rows regardless of how far it has read ahead.
+/// </summary>
+/// <param name="maxCached">Maximum number of rows in memory. Further rows are read from disk when they become the oldest, which
+/// blocks commands.</param>
+/// <param name="isAppendOnly">Whether each new row sorts after all others. The newest rows are then cached too, and once reading
+/// has closed the gap before them, no more reads are needed.</param>
+/// <param name="readPage">Returns up to <see cref="PageSize"/> rows, in order, after the given one. The default value sorts before
+/// all rows.</param>
+internal sealed class OldestRowCache<T>(int maxCached, bool isAppendOnly, Func<T, List<T>> readPage) where T : struct, IComparable<T>
+{
+    /// <summary>
+    /// Kept small because reading a page blocks commands on all nodes at the same time. Reading 4,000 events took 10 ms.
+    /// </summary>
+    public const int PageSize = 1_024;
+
+    private readonly List<T> _cached = [];
+
+    /// <summary>Index of the oldest row. The entries before it have been deleted.</summary>
+    private int _first;
+
+    /// <summary>
+    /// Index at which the newest rows start. Unless the cache is complete, the rows between them and the earlier entries are only
+    /// on disk.
+    /// </summary>
+    private int _gap;
+    private T _lastBeforeGap;
+    private bool _isComplete;
+
+    private int Count => _cached.Count - _first;
+
+    /// <summary>
+    /// Returns the row at a zero-based position, oldest first, or null if there are not that many. Pages are read on demand.
+    /// </summary>
+    public T? At(int number)
+    {
+        while (_first + number >= _gap && !_isComplete)
+        {
+            ReadPage();
+        }
+
+        return number < Count ? _cached[_first + number] : null;
+    }
+
+    public void Added(T item)
+    {
+        var isNewest = item.CompareTo(_lastBeforeGap) > 0;
+        if (isNewest && Count >= maxCached)
+        {
+            _cached.RemoveRange(_gap, _cached.Count - _gap);
+            _isComplete = false;
+        }
+        else if (_isComplete || !isNewest)
+        {
+            InsertSorted(item);
+            _lastBeforeGap = isNewest ? item : _lastBeforeGap;
+        }
+        else if (isAppendOnly)
+        {
+            _cached.Add(item);
+        }
+    }
+
+    /// <summary>Must be called for every deleted row. Only the oldest row is ever deleted.</summary>
+    public void DeletedOldest()
+    {
+        _first++;
+        if (_first == _cached.Count || (_first >= PageSize && _first >= Count / 4))
+        {
+            _cached.RemoveRange(0, _first);
+            (_gap, _first) = (_gap - _first, 0);
+        }
+    }
+
+    private void InsertSorted(T item)
+    {
+        var index = _gap;
+        while (index > _first && _cached[index - 1].CompareTo(item) > 0)
+        {
+            index--;
+        }
+
+        _cached.Insert(index, item);
+        _gap++;
+    }
+
+    private void ReadPage()
+    {
+        var rows = readPage(_lastBeforeGap);
+        _isComplete = rows.Count < PageSize;
+        if (_gap < _cached.Count && rows.FindIndex(row => row.CompareTo(_cached[_gap]) >= 0) is var overlap and >= 0)
+        {
+            rows.RemoveRange(overlap, rows.Count - overlap);
+            _isComplete = true;
+        }
+
+        _cached.InsertRange(_gap, rows);
+        _gap = _isComplete ? _cached.Count : _gap + rows.Count;
+        _lastBeforeGap = _gap > _first ? _cached[_gap - 1] : _lastBeforeGap;
+    }
+}

@@ -1,0 +1,137 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Net;
+using System.Threading.Channels;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+
+namespace Pryvd.Web;
+
+/// <summary>
+/// Receives the local socket's connections that do not speak HTTP/2. gRPC clients start with the HTTP/2 preface, but curl and
+/// browsers do not. Without TLS, Kestrel supports only one protocol per socket, so these connections are passed to a second
+/// server that accepts them from this listener.
+/// </summary>
+internal sealed class Http1ConnectionListener : IConnectionListenerFactory, IConnectionListenerFactorySelector, IConnectionListener
+{
+    /// <summary>
+    /// Maximum number of connections queued while the second server starts. It serves no more than this at once, and further ones
+    /// are closed.
+    /// </summary>
+    private const int MaxQueued = 128;
+
+    private readonly Channel<BorrowedConnection> _waiting = Channel.CreateBounded<BorrowedConnection>(MaxQueued);
+
+    public EndPoint EndPoint { get; } = new DnsEndPoint("local-socket", 1);
+
+    /// <summary>Returns a task that completes when the second server is accepting connections.</summary>
+    public Func<Task> EnsureServerStarted { get; set; } = () => Task.CompletedTask;
+
+    private static ReadOnlySpan<byte> Http2Preface => "PRI"u8;
+
+    /// <summary>Connection middleware for the local socket's gRPC server.</summary>
+    public ConnectionDelegate RouteByProtocol(ConnectionDelegate grpc) => async connection =>
+    {
+        switch (await IsHttp2Async(connection))
+        {
+            case true:
+                await grpc(connection);
+                break;
+            case false:
+                await HandOverAsync(connection);
+                break;
+        }
+    };
+
+    public bool CanBind(EndPoint endpoint) => endpoint == EndPoint;
+
+    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) => ValueTask.FromResult<IConnectionListener>(this);
+
+    public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) =>
+        await _waiting.Reader.WaitToReadAsync(cancellationToken) && _waiting.Reader.TryRead(out var next) ? next : null;
+
+    public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
+    {
+        _waiting.Writer.TryComplete();
+        return default;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _waiting.Writer.TryComplete();
+        while (_waiting.Reader.TryRead(out var late))
+        {
+            await late.DisposeAsync();
+        }
+    }
+
+    private async Task HandOverAsync(ConnectionContext connection)
+    {
+        var handed = new BorrowedConnection(connection);
+        if (_waiting.Writer.TryWrite(handed))
+        {
+            await EnsureServerStarted();
+            await handed.Ended;
+        }
+    }
+
+    /// <summary>Returns null if the connection closes or the server stops before the protocol is known.</summary>
+    private static async Task<bool?> IsHttp2Async(ConnectionContext connection)
+    {
+        var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? CancellationToken.None;
+        var input = connection.Transport.Input;
+        try
+        {
+            while (true)
+            {
+                var read = await input.ReadAsync(stopping);
+                var isEnough = read.Buffer.Length >= Http2Preface.Length;
+                var isHttp2 = isEnough && BeginsWithHttp2(read.Buffer);
+                input.AdvanceTo(read.Buffer.Start, isEnough ? read.Buffer.Start : read.Buffer.End);
+                if (isEnough || read.IsCompleted)
+                {
+                    return isEnough ? isHttp2 : null;
+                }
+            }
+        }
+        catch (Exception exception) when (exception is OperationCanceledException or IOException)
+        {
+            return null;
+        }
+    }
+
+    private static bool BeginsWithHttp2(ReadOnlySequence<byte> bytes) => new SequenceReader<byte>(bytes).IsNext(Http2Preface);
+
+    /// <summary>
+    /// Wraps a connection for the second server. Disposing it does not close the underlying connection, which the first server
+    /// still owns.
+    /// </summary>
+    private sealed class BorrowedConnection(ConnectionContext inner) : ConnectionContext
+    {
+        private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task Ended => _ended.Task;
+
+        public override string ConnectionId { get; set; } = inner.ConnectionId;
+
+        public override Microsoft.AspNetCore.Http.Features.IFeatureCollection Features { get; } = new Microsoft.AspNetCore.Http.Features.FeatureCollection(inner.Features);
+
+        public override IDictionary<object, object?> Items { get; set; } = new Dictionary<object, object?>();
+
+        public override IDuplexPipe Transport { get; set; } = inner.Transport;
+
+        public override CancellationToken ConnectionClosed { get; set; } = inner.ConnectionClosed;
+
+        public override EndPoint? LocalEndPoint { get; set; } = inner.LocalEndPoint;
+
+        public override EndPoint? RemoteEndPoint { get; set; } = inner.RemoteEndPoint;
+
+        public override void Abort(ConnectionAbortedException abortReason) => inner.Abort(abortReason);
+
+        public override ValueTask DisposeAsync()
+        {
+            _ended.TrySetResult();
+            return default;
+        }
+    }
+}

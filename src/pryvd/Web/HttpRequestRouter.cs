@@ -1,0 +1,66 @@
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+using Pryvd.Metrics;
+using Pryvd.Rpc;
+
+namespace Pryvd.Web;
+
+/// <summary>Routes each HTTP request to a dashboard file, an API method or the metrics, or rejects it with a reason.</summary>
+internal sealed class HttpRequestRouter(JsonApi api, NodeMetrics metrics, RemoteAccess? callers)
+{
+    private const string ApiPath = "/v1";
+    private const string MetricsPath = "/metrics";
+    private const string DescriptionPath = "/openapi.json";
+
+    /// <summary>
+    /// The page may load resources only from this server and run only its own scripts, even if text is injected into it.
+    /// </summary>
+    private const string ContentSecurityPolicy =
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+    public async Task HandleAsync(HttpContext http)
+    {
+        using var busy = http.Features.Get<ConnectionLimiter.Slot>()?.MarkBusy();
+        AddSecurityHeaders(http.Response.Headers);
+        if (http.Request.IsHttps && !await callers!.AuthenticateAsync(http))
+        {
+            http.Response.Headers.WWWAuthenticate = "Basic realm=\"pryvd\"";
+            await JsonErrors.WriteAsync(http, new Status(StatusCode.Unauthenticated, "A token is required: send 'Authorization: Bearer TOKEN', or use it as the password with any user name."));
+        }
+        else if (RequestOrigin.FindRejection(http.Request) is { } reason)
+        {
+            await JsonErrors.WriteAsync(http, new Status(StatusCode.PermissionDenied, reason));
+        }
+        else if (http.Request.Path.StartsWithSegments(ApiPath, StringComparison.Ordinal, out var method))
+        {
+            await api.HandleAsync(http, method.Value!.Trim('/'));
+        }
+        else if (http.Request.Path == MetricsPath && !HttpMethods.IsPost(http.Request.Method))
+        {
+            http.Response.ContentType = PrometheusText.ContentType;
+            await http.Response.WriteAsync(PrometheusText.Format(metrics.Read(), metrics.CommonLabels), http.RequestAborted);
+        }
+        else if (http.Request.Path == DescriptionPath && !HttpMethods.IsPost(http.Request.Method))
+        {
+            http.Response.ContentType = JsonApi.ContentType;
+            await http.Response.WriteAsync(api.Describe(), http.RequestAborted);
+        }
+        else if (DashboardFile.Find(http.Request.Path.Value!) is { } file && !HttpMethods.IsPost(http.Request.Method))
+        {
+            await file.WriteAsync(http);
+        }
+        else
+        {
+            await JsonErrors.WriteAsync(http, new Status(StatusCode.NotFound, $"There is nothing at {http.Request.Path}; the dashboard is at /, the API at {ApiPath}, described in {DescriptionPath}, and metrics are at {MetricsPath}."));
+        }
+    }
+
+    private static void AddSecurityHeaders(IHeaderDictionary headers)
+    {
+        headers.ContentSecurityPolicy = ContentSecurityPolicy;
+        headers.XContentTypeOptions = "nosniff";
+        headers["Referrer-Policy"] = "no-referrer";
+        headers["Cross-Origin-Resource-Policy"] = "same-origin";
+        headers["Cross-Origin-Opener-Policy"] = "same-origin";
+    }
+}

@@ -1,0 +1,7 @@
+namespace Benchmarks.Report;
+
+internal enum GoalBasis
+{
+    Ratio,
+    Value,
+}

@@ -1,7 +1,0 @@
-namespace Benchmarks.Report;
-
-internal enum GoalOf
-{
-    Ratio,
-    Value,
-}

@@ -1,0 +1,42 @@
+using Pryvd.Health;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Operations;
+using Pryvd.Tests.Planning;
+
+namespace Pryvd.Tests.Operations;
+
+/// <summary>
+/// S8: with <c>home: standby</c> an instance fails over automatically once its home has been unavailable for long enough.
+/// </summary>
+public sealed class AutomaticFailoversTests
+{
+    [Fact]
+    public void S8_an_instance_without_its_data_waits_as_long_as_one_whose_node_is_unresponsive()
+    {
+        var world = new PlanWorld();
+        world.AddNode("n1", new NodeCapacity(8_000, 8_000));
+        world.AddNode("n2", new NodeCapacity(8_000, 8_000));
+        world.Set("pryvd.standby", "\"1m\"");
+        world.PutComponent(TestSpec.Create("db", 1, HomePolicy.Standby));
+        world.Settle();
+        var now = world.Input.TimeMs;
+        Assert.Empty(Due(now + 1_000_000));
+
+        world.SetStatus(new InstanceId("db", 0), InstanceState.DataLost, "an older disk");
+        Assert.Empty(Due(now + world.State.Settings.StandbyAfterMs - 1));
+        Assert.Single(Due(now + world.State.Settings.StandbyAfterMs));
+
+        // An older disk may still have newer data than the standby. In that case an operator must decide.
+        var assignment = world.State.Running.Assignments.Find(new InstanceId("db", 0))!;
+        var later = now + world.State.Settings.StandbyAfterMs;
+        foreach (var (diskMs, count) in new[] { (later - 1_000, 0), (later - 2_000, 0), (later - 2_001, 1) })
+        {
+            var state = world.State with { Nodes = world.State.Nodes.Put(world.State.Nodes.Find(assignment.Node)! with { OldDisk = new OldDisk(diskMs, now, assignment.Changed) }) };
+            state = state with { Running = state.Running with { Assignments = state.Running.Assignments.Put(assignment with { HomeFrom = assignment.Generation }) } };
+            Assert.Equal(count, AutomaticFailovers.Due(state, _ => TimeSpan.Zero, _ => new StandbyCopy(later - 1_000, 0, ""), later).Count());
+        }
+
+        IEnumerable<Assignment> Due(long timeMs) => AutomaticFailovers.Due(world.State, _ => TimeSpan.Zero, _ => new StandbyCopy(timeMs - 1_000, 0, ""), timeMs);
+    }
+}
