@@ -2,7 +2,7 @@ using System.Runtime.Versioning;
 using Microsoft.AspNetCore.Builder;
 using Pryvd.Api;
 using Pryvd.Hosting;
-using Pryvd.HostNames;
+using Pryvd.ServiceDns;
 using Pryvd.Metrics;
 using Pryvd.Metrics.Statsd;
 using Pryvd.Operations.Work;

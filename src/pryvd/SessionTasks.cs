@@ -1,7 +1,7 @@
 using System.Runtime.Versioning;
 using Pryvd.Agent;
 using Pryvd.Api;
-using Pryvd.Collecting;
+using Pryvd.LogCollection;
 using Pryvd.Discovery;
 using Pryvd.Leader;
 using Pryvd.Membership;

@@ -3,7 +3,7 @@ using System.Text.Json;
 using EndToEnd.Components;
 using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Xunit.Abstractions;
 
 namespace EndToEnd;

@@ -1,5 +1,5 @@
 using Pryvd.Model;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Operations;
 
 namespace Pryvd.Api;

@@ -1,6 +1,6 @@
 using Grpc.Core;
 using Pryv.V1;
-using Pryvd.Collecting;
+using Pryvd.LogCollection;
 using Pryvd.Hosting;
 using Pryvd.Rpc;
 using Pryvd.Sessions;

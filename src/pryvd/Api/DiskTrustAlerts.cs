@@ -1,7 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Sessions;
 
 namespace Pryvd.Api;

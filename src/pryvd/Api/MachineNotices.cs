@@ -1,7 +1,7 @@
 using System.Globalization;
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 
 namespace Pryvd.Api;
 

@@ -1,6 +1,6 @@
 using Grpc.Core;
 using Pryv.V1;
-using Pryvd.Agent.Measuring;
+using Pryvd.Agent.Monitoring;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;

@@ -3,7 +3,7 @@ using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Model;
 using Pryvd.Model.Jobs;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Operations;
 using Pryvd.Sessions;
 

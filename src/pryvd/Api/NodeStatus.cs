@@ -4,10 +4,10 @@ using Pryvd.Backup;
 using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Operations;
 using Pryvd.Sessions;
-using Pryvd.Sessions.Pulling;
+using Pryvd.Sessions.Observer;
 using Member = Pryv.Consensus.Membership.Member;
 
 namespace Pryvd.Api;

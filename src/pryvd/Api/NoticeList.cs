@@ -1,4 +1,4 @@
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 
 namespace Pryvd.Api;
 

@@ -1,6 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Planning;
 
 namespace Pryvd.Api;

@@ -1,6 +1,6 @@
 using Pryvd.Commands;
 using Pryvd.Model;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 
 namespace Pryvd.Api;
 

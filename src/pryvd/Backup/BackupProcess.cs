@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
 using System.Text.Json;
-using Pryvd.Backup.Moments;
+using Pryvd.Backup.Snapshots;
 using Pryvd.Model;
 
 namespace Pryvd.Backup;

@@ -1,5 +1,5 @@
 using Microsoft.Win32.SafeHandles;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 using Pryvd.Hosting;
 using Serilog.Events;
 

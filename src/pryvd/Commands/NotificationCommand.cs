@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Pryv.Internal.V1;
 using Pryvd.Model;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Receivers;
 using Pryvd.Model.Rows;
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Grpc.Net.Client;
 using Pryv.V1;
 using Pryvd.Guard;
-using Pryvd.Guard.Serving;
+using Pryvd.Guard.Protocol;
 using Pryvd.Hosting;
 using Pryvd.Rpc;
 

@@ -1,6 +1,6 @@
 using Pryv.Internal.V1;
 using Pryvd.Guard.Containers;
-using Pryvd.Guard.Serving;
+using Pryvd.Guard.Protocol;
 
 namespace Pryvd.Guard;
 

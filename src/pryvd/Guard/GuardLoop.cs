@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using Pryvd.Guard.Native;
-using Pryvd.Guard.Serving;
+using Pryvd.Guard.Protocol;
 
 namespace Pryvd.Guard;
 

@@ -2,10 +2,10 @@ using System.Runtime;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
-using Pryvd.Guard.Holding;
+using Pryvd.Guard.Pausing;
 using Pryvd.Guard.Native;
 using Pryvd.Guard.Output;
-using Pryvd.Guard.Serving;
+using Pryvd.Guard.Protocol;
 using Pryvd.Hosting;
 
 namespace Pryvd.Guard;

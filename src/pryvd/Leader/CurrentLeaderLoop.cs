@@ -6,7 +6,7 @@ using Pryvd.Model;
 using Pryvd.Planning;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
-using Pryvd.Sessions.Pulling;
+using Pryvd.Sessions.Observer;
 using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Leader;

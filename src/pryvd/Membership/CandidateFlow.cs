@@ -5,7 +5,7 @@ using Pryv.Consensus.Log;
 using Pryv.Internal.V1;
 using Pryvd.Hosting;
 using Pryvd.Sessions;
-using Pryvd.Sessions.Pulling;
+using Pryvd.Sessions.Observer;
 using Pryvd.Store;
 
 namespace Pryvd.Membership;

@@ -2,7 +2,7 @@ using Pryv.Consensus;
 using Pryv.Consensus.Log;
 using Pryvd.Identity;
 using Pryvd.Sessions;
-using Pryvd.Sessions.Pulling;
+using Pryvd.Sessions.Observer;
 
 namespace Pryvd.Membership;
 

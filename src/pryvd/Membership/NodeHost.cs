@@ -4,10 +4,10 @@ using Pryv.Consensus.Log;
 using Pryvd.Hosting;
 using Pryvd.Identity;
 using Pryvd.Peers;
-using Pryvd.Peers.Places;
+using Pryvd.Peers.Addresses;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
-using Pryvd.Sessions.Pulling;
+using Pryvd.Sessions.Observer;
 using Pryvd.Store;
 
 namespace Pryvd.Membership;

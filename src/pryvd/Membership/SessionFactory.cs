@@ -1,7 +1,7 @@
 using Pryv.Consensus.Log;
 using Pryvd.Hosting;
 using Pryvd.Sessions;
-using Pryvd.Sessions.Pulling;
+using Pryvd.Sessions.Observer;
 
 namespace Pryvd.Membership;
 

@@ -5,7 +5,7 @@ using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Sessions;
 using static Pryvd.Metrics.MetricDefinition;
 

@@ -1,4 +1,4 @@
-using Pryvd.Agent.Facts;
+using Pryvd.Agent.HostInfo;
 using Pryvd.Membership;
 using Pryvd.Metrics.Statsd;
 using Pryvd.Store;

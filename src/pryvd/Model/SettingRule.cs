@@ -1,6 +1,6 @@
 using System.Globalization;
 using Pryvd.Model.Components;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Receivers;
 
 namespace Pryvd.Model;

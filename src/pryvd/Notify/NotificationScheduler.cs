@@ -1,4 +1,4 @@
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Receivers;
 
 namespace Pryvd.Notify;

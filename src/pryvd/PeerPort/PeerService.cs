@@ -3,13 +3,13 @@ using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Api;
-using Pryvd.Collecting;
+using Pryvd.LogCollection;
 using Pryvd.Commands;
 using Pryvd.Identity;
 using Pryvd.Membership;
 using Pryvd.Peers;
 using Pryvd.Sessions;
-using Pryvd.Sessions.Pulling;
+using Pryvd.Sessions.Observer;
 
 namespace Pryvd.PeerPort;
 

@@ -6,7 +6,7 @@ using Grpc.Net.Client;
 using Pryv.Internal.V1;
 using Pryvd.Identity;
 using Pryvd.Peers.Links;
-using Pryvd.Peers.Places;
+using Pryvd.Peers.Addresses;
 using Pryvd.Rpc;
 
 namespace Pryvd.Peers;

@@ -5,7 +5,7 @@ using Pryv.Consensus.Runner;
 using Pryv.Internal.V1;
 using Pryvd.Identity;
 using Pryvd.Peers;
-using Pryvd.Sessions.Pulling;
+using Pryvd.Sessions.Observer;
 using Pryvd.Store;
 
 namespace Pryvd.Sessions;

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 using Pryvd.Hosting;
 using Pryvd.Identity;
 using Pryvd.Peers;
-using Pryvd.Peers.Places;
+using Pryvd.Peers.Addresses;
 using Pryvd.Store;
 
 namespace Pryvd.Sessions;

@@ -7,7 +7,7 @@ using Pryv.Consensus.Wire;
 using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Model;
-using Pryvd.Sessions.Pulling;
+using Pryvd.Sessions.Observer;
 using Pryvd.Store;
 
 namespace Pryvd.Sessions;

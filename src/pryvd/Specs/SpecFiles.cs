@@ -1,6 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Fields;
+using Pryvd.Model.Schema;
 using Pryvd.Specs.Crontabs;
 using Pryvd.Specs.Units;
 using Pryvd.Specs.Yaml;

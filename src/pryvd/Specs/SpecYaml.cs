@@ -1,6 +1,6 @@
 using Pryvd.Model.Components;
 using Pryvd.Specs.Compose;
-using Pryvd.Model.Fields;
+using Pryvd.Model.Schema;
 using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs;

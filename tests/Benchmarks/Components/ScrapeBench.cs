@@ -2,8 +2,8 @@ using System.Diagnostics;
 using System.Net;
 using Benchmarks.Planning;
 using Benchmarks.Scenarios;
-using Pryvd.Agent.Facts;
-using Pryvd.HostNames;
+using Pryvd.Agent.HostInfo;
+using Pryvd.ServiceDns;
 using Pryvd.Metrics;
 using Pryvd.Metrics.Statsd;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Tests.House;
 
 namespace Pryvd.Tests.Api;

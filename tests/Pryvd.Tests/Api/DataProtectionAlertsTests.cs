@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Pryvd.Api;
 using Pryvd.Model.Jobs;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Api;

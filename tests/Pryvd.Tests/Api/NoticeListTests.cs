@@ -1,5 +1,5 @@
 using Pryvd.Api;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 
 namespace Pryvd.Tests.Api;
 

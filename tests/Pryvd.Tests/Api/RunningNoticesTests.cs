@@ -3,7 +3,7 @@ using Pryvd.Api;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Api;

@@ -4,7 +4,7 @@ using Grpc.Net.Client;
 using Microsoft.AspNetCore.Builder;
 using Pryv.V1;
 using Pryvd.Agent.Artifacts;
-using Pryvd.Agent.Facts;
+using Pryvd.Agent.HostInfo;
 using Pryvd.Api;
 using Pryvd.Hosting;
 using Pryvd.Membership;

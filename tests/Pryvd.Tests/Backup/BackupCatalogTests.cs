@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.IO.MemoryMappedFiles;
 using Pryv.V1;
 using Pryvd.Backup;
-using Pryvd.Backup.Moments;
+using Pryvd.Backup.Snapshots;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Tests.Cli;

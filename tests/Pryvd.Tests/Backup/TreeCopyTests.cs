@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Pryvd.Backup.Moments;
+using Pryvd.Backup.Snapshots;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Tests.Agent.Drivers;

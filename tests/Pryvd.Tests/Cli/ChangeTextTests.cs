@@ -1,4 +1,4 @@
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 
 namespace Pryvd.Tests.Cli;
 

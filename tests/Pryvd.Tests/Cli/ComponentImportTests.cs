@@ -2,7 +2,7 @@ using System.Text;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Specs.Compose;
 using Pryvd.Tests.Identity;
 

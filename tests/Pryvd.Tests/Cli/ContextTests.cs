@@ -1,6 +1,6 @@
 using Pryv.V1;
 using Pryvd.Cli;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Contexts;
 using Pryvd.Tests.Identity;
 using Pryvd.Tests.Outside;

@@ -106,5 +106,5 @@ public sealed class JsonOutputTests
         Assert.Equal(json.Trim().Replace(" }", "}", StringComparison.Ordinal), Compact(printed));
     }
 
-    private static string Compact(System.Text.Json.JsonElement element) => Pryvd.Cli.Printing.JsonText.Line(JsonNode.Parse(element.GetRawText())!);
+    private static string Compact(System.Text.Json.JsonElement element) => Pryvd.Cli.Formatting.JsonText.Line(JsonNode.Parse(element.GetRawText())!);
 }

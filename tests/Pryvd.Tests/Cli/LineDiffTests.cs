@@ -1,5 +1,5 @@
 using Pryv.V1;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 
 namespace Pryvd.Tests.Cli;
 

@@ -1,7 +1,7 @@
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 
 namespace Pryvd.Tests.Cli;
 

@@ -1,5 +1,5 @@
 using Pryvd.Cli.Parsing;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 
 namespace Pryvd.Tests.Cli;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Pryvd.Agent.Facts;
+using Pryvd.Agent.HostInfo;
 using Pryvd.Discovery;
 using Pryvd.Model;
 using Pryvd.Tests.Agent.Drivers;

@@ -3,7 +3,7 @@ using Pryvd.Api;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Sessions;
 using Pryvd.Tests.Api;
 using Pryvd.Tests.Commands;

@@ -6,7 +6,7 @@ using Pryvd.Metrics;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Tests.House;
 using Pryvd.Tests.Outside;
 using Pryvd.Tests.Web;

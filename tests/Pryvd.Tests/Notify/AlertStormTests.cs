@@ -1,4 +1,4 @@
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Receivers;
 using Pryvd.Notify;
 using Pryvd.Notify.Sending;

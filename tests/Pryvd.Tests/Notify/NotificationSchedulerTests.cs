@@ -1,6 +1,6 @@
 using FsCheck;
 using FsCheck.Fluent;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Receivers;
 using Pryvd.Notify;
 

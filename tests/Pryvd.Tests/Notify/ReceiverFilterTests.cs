@@ -1,5 +1,5 @@
 using Pryvd.Health;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Receivers;
 using Pryvd.Tests.Planning;
 

@@ -1,7 +1,7 @@
 using FsCheck;
 using FsCheck.Fluent;
 using Pryv.Consensus;
-using Pryvd.Sessions.Pulling;
+using Pryvd.Sessions.Observer;
 
 namespace Pryvd.Tests.Sessions;
 

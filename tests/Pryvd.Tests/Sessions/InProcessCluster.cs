@@ -1,7 +1,7 @@
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;
-using Pryvd.Sessions.Pulling;
+using Pryvd.Sessions.Observer;
 using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Sessions;

@@ -2,7 +2,7 @@ using Pryvd.Api;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Sessions;
-using Pryvd.Sessions.Pulling;
+using Pryvd.Sessions.Observer;
 using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Sessions;

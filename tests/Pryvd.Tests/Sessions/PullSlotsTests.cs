@@ -1,4 +1,4 @@
-using Pryvd.Sessions.Pulling;
+using Pryvd.Sessions.Observer;
 
 namespace Pryvd.Tests.Sessions;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
-using Pryvd.Agent.Facts;
+using Pryvd.Agent.HostInfo;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Checks;

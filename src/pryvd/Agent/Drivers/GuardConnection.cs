@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Threading.Channels;
 using Google.Protobuf;
 using Pryv.Internal.V1;
-using Pryvd.Guard.Serving;
+using Pryvd.Guard.Protocol;
 
 namespace Pryvd.Agent.Drivers;
 

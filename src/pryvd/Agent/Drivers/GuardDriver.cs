@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Pryv.Internal.V1;
 using Pryvd.Guard;
 using Pryvd.Guard.Native;
-using Pryvd.Guard.Serving;
+using Pryvd.Guard.Protocol;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;

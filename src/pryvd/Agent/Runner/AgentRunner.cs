@@ -5,7 +5,7 @@ using Pryv.V1;
 using Pryvd.Guard.Native;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
-using Pryvd.Agent.Facts;
+using Pryvd.Agent.HostInfo;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;

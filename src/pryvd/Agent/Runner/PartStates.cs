@@ -1,6 +1,6 @@
 using Pryv.V1;
 using Pryvd.Agent.Core;
-using Pryvd.Agent.Measuring;
+using Pryvd.Agent.Monitoring;
 using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
 

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Runner;
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Peers.Places;
+using Pryvd.Peers.Addresses;
 using Pryvd.Store;
 
 namespace Pryvd.Agent.Traffic;

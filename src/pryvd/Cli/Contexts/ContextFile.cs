@@ -64,7 +64,7 @@ internal sealed class ContextFile
     }
 
     public CliException NotFound(string name) => new(
-        ExitCode.NotFound, $"There is no context '{Printing.Visible.Sanitize(name)}'.{Model.SpellingSuggestion.Hint(name, Addresses.Keys.Append(Default))}", "'pryvd context list' shows the contexts; 'pryvd context add' creates one");
+        ExitCode.NotFound, $"There is no context '{Formatting.Visible.Sanitize(name)}'.{Model.SpellingSuggestion.Hint(name, Addresses.Keys.Append(Default))}", "'pryvd context list' shows the contexts; 'pryvd context add' creates one");
 
     private static string? PathOf(Terminal terminal)
     {

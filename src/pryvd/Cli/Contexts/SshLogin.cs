@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 
 namespace Pryvd.Cli.Contexts;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 
 namespace Pryvd.Cli.Parsing;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pryv.V1;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 

@@ -1,7 +1,7 @@
 using System.Runtime.Versioning;
 using Pryvd.Agent.Drivers;
 using Pryvd.Backup;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
 using Pryvd.Operations.Work;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Runtime.Versioning;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
 using Pryvd.Operations.Work;
 

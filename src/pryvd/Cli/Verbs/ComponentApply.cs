@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 using Pryvd.Model.Components;
 using Pryvd.Specs;
 

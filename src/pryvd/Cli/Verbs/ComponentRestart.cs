@@ -1,7 +1,7 @@
 using System.CommandLine;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Cli.Verbs;

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 using Pryvd.Model;
 using Pryvd.Operations;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Pryv.V1;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model.Components;
 using Pryvd.Model.Rows;

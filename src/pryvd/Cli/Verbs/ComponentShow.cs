@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using Pryv.V1;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 using Pryvd.Model;
 
 namespace Pryvd.Cli.Verbs;

@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Verbs;

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using Grpc.Core;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Parsing;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Parsing;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Verbs;

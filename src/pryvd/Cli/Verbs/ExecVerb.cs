@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Pryv.V1;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;

@@ -1,6 +1,6 @@
 using Pryv.V1;
 using Pryvd.Cli.Parsing;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 
 namespace Pryvd.Cli.Verbs;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Pryv.V1;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Completion;
 using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Parsing;
@@ -42,7 +42,7 @@ internal static class NamesVerb
         NameKinds.Jobs => (await call.Once(options => call.Daemon.Jobs.ListJobsAsync(new ListJobsRequest { Mode = Stale }, options))).Jobs.Select(job => $"{job.Id}"),
         NameKinds.Variables => (await call.Once(options => call.Daemon.Vars.ListVarsAsync(new ListVarsRequest { Mode = Stale, Prefix = prefix, PageSize = MaxNames }, options))).Vars.Select(item => item.Key).Distinct(),
         NameKinds.Contexts => ContextFile.Read(call.Terminal).Addresses.Keys.Append(ContextFile.Default),
-        _ => throw CliException.Usage($"There are no names of the kind '{Printing.Visible.Sanitize(kind)}'."),
+        _ => throw CliException.Usage($"There are no names of the kind '{Formatting.Visible.Sanitize(kind)}'."),
     };
 
     private static async Task<IEnumerable<Component>> ComponentsAsync(Call call) => (await Pages.All(call, new ListComponentsRequest { Mode = Stale })).Components;

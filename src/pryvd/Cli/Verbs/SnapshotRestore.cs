@@ -1,6 +1,6 @@
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 using Pryvd.Membership;
 using System.CommandLine;
 using System.Text.Json.Nodes;

@@ -1,5 +1,5 @@
 using System.Runtime.Versioning;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
 using Pryvd.Guard.Containers;
 using Pryvd.Operations.Work;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Parsing;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 
 namespace Pryvd.Cli.Verbs;
 

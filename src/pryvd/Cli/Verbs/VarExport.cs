@@ -1,5 +1,5 @@
 using Pryv.V1;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
 using Pryvd.Cli.VarFiles;
 

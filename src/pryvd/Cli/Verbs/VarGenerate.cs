@@ -4,9 +4,9 @@ using System.CommandLine.Parsing;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Pryv.V1;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
-using Pryvd.Cli.Printing;
+using Pryvd.Cli.Formatting;
 using Pryvd.Identity;
 using Pryvd.Model.Components;
 

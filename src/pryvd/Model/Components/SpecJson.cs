@@ -1,4 +1,4 @@
-using Pryvd.Model.Fields;
+using Pryvd.Model.Schema;
 using Pryvd.Model.Rows;
 
 namespace Pryvd.Model.Components;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 
 namespace Pryvd.Model.Receivers;
 

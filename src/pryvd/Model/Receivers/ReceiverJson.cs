@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using static Pryvd.Model.JsonFields;
 
 namespace Pryvd.Model.Receivers;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Pryvd.Model.Components;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 
 namespace Pryvd.Model.Receivers;
 

@@ -1,5 +1,5 @@
 using Pryvd.Discovery;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Receivers;
 
 namespace Pryvd.Notify.Sending;

@@ -7,7 +7,7 @@ using Pryvd.Api;
 using Pryvd.Discovery;
 using Pryvd.Membership;
 using Pryvd.Model;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Receivers;
 using Pryvd.Rpc;
 using Pryvd.Sessions;

@@ -3,7 +3,7 @@ using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Discovery;
 using Pryvd.Membership;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Receivers;
 using Pryvd.Rpc;
 

@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Notices;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Receivers;
 
 namespace Pryvd.Notify.Sending;

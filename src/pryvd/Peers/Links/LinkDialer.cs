@@ -3,7 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Grpc.Core;
-using Pryvd.Peers.Places;
+using Pryvd.Peers.Addresses;
 
 namespace Pryvd.Peers.Links;
 

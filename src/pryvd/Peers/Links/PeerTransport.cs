@@ -6,7 +6,7 @@ using Pryv.Consensus.Log;
 using Pryv.Consensus.Membership;
 using Pryv.Consensus.Runner;
 using Pryv.Internal.V1;
-using Pryvd.Peers.Places;
+using Pryvd.Peers.Addresses;
 using Member = Pryv.Consensus.Membership.Member;
 
 namespace Pryvd.Peers.Links;

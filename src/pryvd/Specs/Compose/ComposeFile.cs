@@ -1,5 +1,5 @@
 using Pryvd.Model.Components;
-using Pryvd.Model.Fields;
+using Pryvd.Model.Schema;
 using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs.Compose;

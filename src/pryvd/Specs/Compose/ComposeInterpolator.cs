@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Fields;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Pryvd.Model.Fields;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 

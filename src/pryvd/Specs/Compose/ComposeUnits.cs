@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Pryvd.Model.Fields;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 

@@ -1,4 +1,4 @@
-using Pryvd.Model.Fields;
+using Pryvd.Model.Schema;
 using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs.Compose;

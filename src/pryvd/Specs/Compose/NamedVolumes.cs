@@ -1,5 +1,5 @@
 using Pryvd.Model.Components;
-using Pryvd.Model.Fields;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 

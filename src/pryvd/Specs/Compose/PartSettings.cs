@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Pryvd.Model.Components;
-using Pryvd.Model.Fields;
+using Pryvd.Model.Schema;
 using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs.Compose;

@@ -1,4 +1,4 @@
-using Pryvd.Model.Fields;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Pryvd.Model.Components;
-using Pryvd.Model.Fields;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 

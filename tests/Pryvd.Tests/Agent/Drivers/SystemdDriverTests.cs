@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using Pryvd.Agent.Drivers;
-using Pryvd.Collecting;
+using Pryvd.LogCollection;
 using Pryvd.Guard.Units;
 using Pryvd.Model.Components;
 

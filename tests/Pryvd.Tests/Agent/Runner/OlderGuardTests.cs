@@ -5,7 +5,7 @@ using Pryv.Internal.V1;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Guard;
-using Pryvd.Guard.Serving;
+using Pryvd.Guard.Protocol;
 using Pryvd.Operations.Work;
 using Pryvd.Tests.Identity;
 

@@ -36,7 +36,7 @@ public sealed class ComposeRulesTests
     }
 
     /// <summary>Checks the reference model in <see cref="RandomProject"/> against the real docker compose 2.</summary>
-    [JudgedFact]
+    [DockerComposeFact]
     public void Docker_compose_reads_the_same()
     {
         var compose = FindDockerCompose()!;

@@ -2,7 +2,7 @@ using FsCheck;
 using FsCheck.Fluent;
 using Pryvd.Model.Components;
 using Pryvd.Specs.Compose;
-using Pryvd.Model.Fields;
+using Pryvd.Model.Schema;
 using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Tests.Specs.Compose;

@@ -1,5 +1,5 @@
 using Fluid;
-using Pryvd.Cli.Calling;
+using Pryvd.Cli.Client;
 using Pryvd.Model.Components;
 using Pryvd.Specs;
 using Pryvd.Specs.Compose;

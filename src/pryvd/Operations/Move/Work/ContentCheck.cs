@@ -2,7 +2,7 @@ using System.Text;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
-using Pryvd.Backup.Moments;
+using Pryvd.Backup.Snapshots;
 
 namespace Pryvd.Operations.Work;
 

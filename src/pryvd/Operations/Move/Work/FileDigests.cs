@@ -5,7 +5,7 @@ using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
-using Pryvd.Backup.Moments;
+using Pryvd.Backup.Snapshots;
 
 namespace Pryvd.Operations.Work;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Microsoft.Win32.SafeHandles;
-using Pryvd.Backup.Moments;
+using Pryvd.Backup.Snapshots;
 
 namespace Pryvd.Operations.Work;
 

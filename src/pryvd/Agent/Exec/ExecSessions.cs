@@ -1,0 +1,111 @@
+using System.Collections.Concurrent;
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+using Pryvd.Model.Components;
+using Pryvd.Operations;
+using Pryvd.Rpc;
+using Pryvd.Store;
+using Job = Pryvd.Model.Jobs.Job;
+
+namespace Pryvd.Agent.Exec;
+
+/// <summary>
+/// Tracks the programs that operators run in instances on this node. Such a program may write to the instance's data, so it is
+/// terminated when the instance is stopped or a job takes over that data.
+/// </summary>
+internal sealed class ExecSessions
+{
+    private const int MaxSessions = 64;
+    private const int NotFoundExitCode = 127;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+    private readonly ConcurrentDictionary<ExecSession, InstanceId> _running = new();
+    private int _count;
+
+    /// <summary>Whether a program is still running in the instance.</summary>
+    public bool AnyIn(InstanceId instance) => _running.Values.Contains(instance);
+
+    /// <exception cref="RpcException">The program could not be started.</exception>
+    public async Task RunAsync(AgentContext context, ProgramOrder request, IAsyncStreamReader<ProgramInput> from, IServerStreamWriter<ProgramOutput> to, CancellationToken cancel)
+    {
+        try
+        {
+            if (Interlocked.Increment(ref _count) > MaxSessions)
+            {
+                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Operators are already running {MaxSessions} programs in instances of this node, which is the limit; exit some of them."));
+            }
+
+            _ = InstanceId.TryParseWithPart(request.Instance, out var instance);
+            using var session = new ExecSession(context.Driver, to);
+            using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+            var watching = Task.CompletedTask;
+            _running[session] = instance.Parent;
+            try
+            {
+                // Checked after the session is registered: a job waits for all sessions that it finds, and a later session finds
+                // the job.
+                if (JobOf(context, instance.Parent) is { } job)
+                {
+                    throw Errors.Conflict($"Job {job.Id} ({job.Kind}) is using the data of {instance.Parent}; follow it with 'pryvd job watch {job.Id}'.");
+                }
+
+                var command = await ExecCommandBuilder.BuildAsync(context, instance, request, cancel);
+                watching = HangUpOnChangeAsync(context, instance.Parent, session, lifetime.Token);
+                await session.RunAsync(command, request.Terminal, from, cancel);
+            }
+            finally
+            {
+                _running.TryRemove(session, out _);
+                await lifetime.CancelAsync();
+                await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+        catch (FileNotFoundException missing)
+        {
+            await to.WriteAsync(new ProgramOutput { End = new ProgramEnd { ExitCode = NotFoundExitCode, Reason = missing.Message } });
+        }
+        catch (Exception failure) when (failure is DriverException or IOException)
+        {
+            throw Errors.Conflict($"The program could not be run in {request.Instance}: {failure.Message}");
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _count);
+        }
+    }
+
+    /// <summary>Returns the job that has exclusive use of the instance, such as a move during its final copy.</summary>
+    private static Job? JobOf(AgentContext context, InstanceId instance) => JobRules.LockedInstances(context.Session.Store.Read().State).GetValueOrDefault(instance);
+
+    private static async Task HangUpOnChangeAsync(AgentContext context, InstanceId instance, ExecSession session, CancellationToken cancel)
+    {
+        Assignment? LocalAssignment() => context.Session.Store.Read().State.Running.Assignments.Find(instance) is { } assignment && assignment.Node == context.Self.Node ? assignment : null;
+        try
+        {
+            var wasWanted = LocalAssignment() is { Wanted: true };
+            while (LocalAssignment() is { } assignment && (assignment.Wanted || !wasWanted) && JobOf(context, instance) is null)
+            {
+                await Task.Delay(PollInterval, cancel);
+            }
+
+            if (LocalAssignment() is null)
+            {
+                session.HangUp($"{instance} has left node {context.Self.Name}");
+            }
+            else if (JobOf(context, instance) is { } job)
+            {
+                session.HangUp($"job {job.Id} ({job.Kind}) is using the data of {instance}");
+            }
+            else
+            {
+                session.HangUp($"{instance} is being stopped");
+            }
+        }
+        catch (StoreException)
+        {
+            // The cluster session has ended, so nothing else would stop the program if the instance moved.
+            session.HangUp($"node {context.Self.Name} is changing its cluster membership");
+        }
+    }
+}

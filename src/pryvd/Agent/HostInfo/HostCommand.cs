@@ -1,0 +1,45 @@
+using System.ComponentModel;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+
+namespace Pryvd.Agent.HostInfo;
+
+/// <summary>
+/// Runs a local executable whose output the daemon reads. It runs with the daemon's privileges, so it must not be writable by
+/// other users.
+/// </summary>
+internal static class HostCommand
+{
+    public const UnixFileMode WritableByOthers = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
+
+    private static readonly Dictionary<string, string> Environment = new() { ["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin" };
+
+    /// <summary>Runs the command and captures its output.</summary>
+    /// <param name="driver">If null, the daemon runs the command itself.</param>
+    /// <param name="command">Path of the executable, followed by its arguments.</param>
+    /// <param name="timeout">The command is killed after this time.</param>
+    /// <param name="maxOutput">In bytes; the rest is discarded.</param>
+    /// <returns>The output, and an error phrase to print after the command's name, or null.</returns>
+    public static async Task<(string Output, string? Problem)> RunAsync(IDriver? driver, IReadOnlyList<string> command, TimeSpan timeout, int maxOutput, CancellationToken cancel)
+    {
+        try
+        {
+            if ((File.GetUnixFileMode(command[0]) & WritableByOthers) != 0)
+            {
+                return ("", "can be written by others and is not run; change that with chmod go-w");
+            }
+
+            var outcome = await new BoundedCommand(command, Environment, "/") { Driver = driver, Timeout = timeout, MaxOutput = maxOutput }.RunAsync(cancel);
+            return (outcome.Output, outcome.ExitCode switch
+            {
+                0 => null,
+                { } code => $"exited with code {code}",
+                null => $"did not finish within {timeout.TotalSeconds:0.#} s and was killed",
+            });
+        }
+        catch (Exception failure) when (failure is Win32Exception or DriverException or IOException or UnauthorizedAccessException)
+        {
+            return ("", $"could not be run: {failure.Message}");
+        }
+    }
+}

@@ -1,0 +1,102 @@
+using Pryvd.Agent.Runner;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Sessions;
+
+namespace Pryvd.Agent.HostInfo;
+
+/// <summary>Detects conditions on this machine that need an operator and that other nodes cannot see.</summary>
+internal static class HostWarnings
+{
+    /// <summary>Debian packages create this file when they need a reboot.</summary>
+    private const string RebootFile = "/run/reboot-required";
+
+    /// <summary>A few standby rounds may fail or run long without harm.</summary>
+    private const int MaxMissedRounds = 3;
+
+    private static readonly TimeSpan MinStandbyAge = TimeSpan.FromMinutes(5);
+
+    /// <summary>A round may fail while the instance is still starting.</summary>
+    private static readonly TimeSpan FirstRoundGrace = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan CertificateWarningPeriod = TimeSpan.FromDays(14);
+
+    /// <summary>Returns the current warnings.</summary>
+    /// <param name="session">Null while the node has no session.</param>
+    /// <param name="context">Null while the agent is between sessions.</param>
+    /// <param name="dashboardUntil">Expiry of the dashboard's certificate, or null if it has none.</param>
+    public static IEnumerable<NodeWarning> Collect(ClusterSession? session, AgentContext? context, DateTimeOffset? dashboardUntil)
+    {
+        if (File.Exists(RebootFile))
+        {
+            yield return new NodeWarning(NodeWarningKind.RebootRequired);
+        }
+
+        if (session is null)
+        {
+            yield break;
+        }
+
+        if (dashboardUntil is { } until && until - session.Time.Now < CertificateWarningPeriod)
+        {
+            yield return new NodeWarning(NodeWarningKind.DashboardCertificateExpiring, "", until.ToUnixTimeMilliseconds());
+        }
+
+        foreach (var need in context?.Certificates.Expiring ?? [])
+        {
+            yield return need;
+        }
+
+        foreach (var orphaned in context?.OrphanedData.All ?? [])
+        {
+            yield return orphaned;
+        }
+
+        foreach (var warning in context is null ? [] : MissingStandbys(session, context).Concat(CrashingInstances(session, context)))
+        {
+            yield return warning;
+        }
+
+        foreach (var instance in context is null ? [] : StaleStandbys(session, context))
+        {
+            yield return new NodeWarning(NodeWarningKind.StandbyOutdated, $"{instance}");
+        }
+    }
+
+    /// <summary>The first copy of a large home may take hours, so only a failed round counts.</summary>
+    private static IEnumerable<NodeWarning> MissingStandbys(ClusterSession session, AgentContext agent)
+    {
+        var state = session.Store.Read().State;
+        return from standby in agent.Standbys.All
+               where standby.Value is { IsComplete: false, Error.Length: > 0 }
+               let assignment = state.Running.Assignments.Find(standby.Key)
+               where assignment?.Standby?.Value == session.NodeId && state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
+               where state.Running.StatusOf(assignment!) is { } status && session.Time.NowMs - state.PastMs(status.SinceMs) > FirstRoundGrace.TotalMilliseconds
+               orderby standby.Key
+               select new NodeWarning(NodeWarningKind.StandbyMissing, $"{standby.Key}");
+    }
+
+    /// <summary>A crash loop has an alert of its own.</summary>
+    private static IEnumerable<NodeWarning> CrashingInstances(ClusterSession session, AgentContext agent)
+    {
+        var running = session.Store.Read().State.Running;
+        return from assignment in running.Assignments.On(new NodeId(session.NodeId))
+               where assignment.Wanted && agent.Crashes.AreFrequent(assignment, session.Time.Now)
+               where running.StatusOf(assignment)?.State is not (InstanceState.CrashLoop or InstanceState.GaveUp)
+               select new NodeWarning(NodeWarningKind.FrequentCrashes, $"{assignment.Instance}");
+    }
+
+    /// <summary>
+    /// Skips instances whose home node is unresponsive: they cannot be copied, and that node has its own alert.
+    /// </summary>
+    private static IEnumerable<InstanceId> StaleStandbys(ClusterSession session, AgentContext context)
+    {
+        var state = session.Store.Read().State;
+        return from assignment in state.Running.Assignments.All
+               where assignment.Standby?.Value == session.NodeId && state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
+               let interval = TimeSpan.FromMilliseconds(Standbys.IntervalMs(state.Settings, assignment.Spec))
+               where interval > TimeSpan.Zero && context.Standbys.Find(assignment.Instance) is { IsComplete: true } copy
+                   && session.Time.NowMs - state.PastMs(copy.SnapshotTimeMs) > Math.Max(MaxMissedRounds * interval.TotalMilliseconds, MinStandbyAge.TotalMilliseconds)
+               select assignment.Instance;
+    }
+}

@@ -1,0 +1,50 @@
+using System.Globalization;
+using Pryvd.Agent.Core;
+
+namespace Pryvd.Agent.HostInfo;
+
+/// <summary>Measures the capacity and load of this machine. Reads from the kernel at most once per report.</summary>
+/// <param name="dataDir">The folder whose disk is measured.</param>
+internal sealed class NodeMeter(string dataDir)
+{
+    private const double SpareMemory = 0.10;
+    private const double SpareDisk = 0.05;
+
+    /// <summary>
+    /// The lowest score caused by CPU load. CPUs can be shared, so a busy node still gets instances if there is no better one.
+    /// </summary>
+    private const double MinLoadScore = 0.1;
+
+    /// <summary>Scores change in steps, so that small changes of the load are not reported.</summary>
+    private const int Step = 10;
+
+    public NodeMeasure Measure(IReadOnlyDictionary<string, string> tags, int? scoreOfPlugins)
+    {
+        var memory = Memory();
+        var disk = new DriveInfo(dataDir);
+        var own = Score(Load() / Environment.ProcessorCount, memory.AvailableKb / (double)memory.TotalKb, disk.AvailableFreeSpace / (double)disk.TotalSize);
+        return new NodeMeasure(
+            Environment.ProcessorCount * 1_000, (int)(memory.TotalKb >> 10), disk.AvailableFreeSpace >> 20, Math.Min(own, scoreOfPlugins ?? own), tags);
+    }
+
+    /// <summary>Returns 100 while CPU, memory and disk have headroom, and 0 when memory or disk is exhausted.</summary>
+    /// <param name="load">Runnable processes per CPU.</param>
+    /// <param name="memory">Fraction of memory available.</param>
+    /// <param name="disk">Fraction of the disk free.</param>
+    internal static int Score(double load, double memory, double disk)
+    {
+        var worst = Math.Min(Math.Min(Math.Max(2 - load, MinLoadScore), memory / SpareMemory), disk / SpareDisk);
+        return (int)Math.Ceiling(Math.Clamp(worst, 0, 1) * 100 / Step) * Step;
+    }
+
+    private static double Load() => double.Parse(File.ReadAllText("/proc/loadavg").Split(' ')[0], CultureInfo.InvariantCulture);
+
+    private static (long TotalKb, long AvailableKb) Memory()
+    {
+        var lines = File.ReadLines("/proc/meminfo").Take(8).ToList();
+        return (Line(lines, "MemTotal:"), Line(lines, "MemAvailable:"));
+    }
+
+    private static long Line(List<string> lines, string name) =>
+        long.Parse(lines.First(l => l.StartsWith(name, StringComparison.Ordinal))[name.Length..].Replace("kB", "", StringComparison.Ordinal), CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,129 @@
+using System.Diagnostics;
+using Microsoft.Extensions.Logging;
+using Pryvd.Agent.Core;
+using Pryvd.Health;
+using Pryvd.Hosting;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Pryvd.Sessions;
+
+namespace Pryvd.Agent.Monitoring;
+
+/// <summary>
+/// Monitors the data folder's disk while the daemon runs. Refills the reserve, and reports when the disk is low on space or slow
+/// (M14).
+/// </summary>
+internal sealed class DiskMonitor(NodeHost host)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SlowFlush = TimeSpan.FromSeconds(1);
+    private const int SlowFlushes = 3;
+    private static readonly TimeSpan ScanWaitTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan UsageCacheDuration = TimeSpan.FromMinutes(10);
+
+    private readonly DiskUsage _use = new(new AgentPaths(Path.GetFullPath(host.Folder.Path)));
+    private readonly long _startedAt = Stopwatch.GetTimestamp();
+    private DiskSpaceTrend _freeSpace = DiskSpaceTrend.Unknown;
+    private (string Text, TimeSpan At)? _cachedUsage;
+    private Task<string>? _scan;
+    private string _lastError = "";
+
+    /// <summary>Each check has its own thread, because a disk that hangs must not block a thread of the pool.</summary>
+    public PeriodicTask Periodic => new(
+        "disk monitoring", Interval, _ => Task.Factory.StartNew(Check, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default));
+
+    private string Name => host.Session?.NodeName ?? host.Options.Name;
+
+    private TimeSpan Now => Stopwatch.GetElapsedTime(_startedAt);
+
+    private void Check()
+    {
+        try
+        {
+            DiskReserve.Current?.Fill();
+            _freeSpace = _freeSpace.WithSample(FileSystem.SpaceOf(host.Folder.Path), Now);
+            Report(FindCondition());
+            _lastError = "";
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or Store.StoreException)
+        {
+            host.Logger.Log(failure.Message == _lastError ? LogLevel.Debug : LogLevel.Warning, "The disk of {Folder} cannot be checked: {Reason}", host.Folder.Path, failure.Message);
+            _lastError = failure.Message;
+        }
+    }
+
+    private void Report(NodeCondition? condition)
+    {
+        if (condition?.Kind != host.Condition?.Kind)
+        {
+            host.Logger.Log(condition is null ? LogLevel.Information : LogLevel.Warning, "{Trouble}", condition?.Text ?? $"The disk of {Name} is healthy again.");
+        }
+
+        host.Condition = condition;
+    }
+
+    private NodeCondition? FindCondition()
+    {
+        // With a quota or a small disk, the log may fail to create a file although much space seems free.
+        if (_freeSpace.Kind != NodeConditionKind.DiskFull && (host.Session as MemberSession)?.Runner.LogRefusal is { } writeError)
+        {
+            return new(NodeConditionKind.DiskFull, $"The disk of {Name} is full for the node's log: {writeError} The node then resumes automatically.");
+        }
+
+        if (_freeSpace.Kind == NodeConditionKind.None)
+        {
+            _cachedUsage = null;
+            return CheckLatency();
+        }
+
+        return _freeSpace.ToCondition(Name, DescribeUsage());
+    }
+
+    /// <summary>
+    /// Scanning all files may take minutes, so it runs in the background. It must not delay a leader's handover or the refilling
+    /// of the reserve.
+    /// </summary>
+    private string DescribeUsage()
+    {
+        if (_cachedUsage is { } cached && Now - cached.At <= UsageCacheDuration)
+        {
+            return cached.Text;
+        }
+
+        var (used, backups) = (_freeSpace.Space.Bytes - _freeSpace.Space.FreeBytes, LocalBackupFolder());
+        var scan = _scan ??= Task.Factory.StartNew(() => _use.Describe(used, backups), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        if (Task.WaitAny([scan], ScanWaitTimeout) < 0)
+        {
+            return _cachedUsage?.Text ?? "not counted yet";
+        }
+
+        _scan = null;
+        var text = scan.GetAwaiter().GetResult();
+        _cachedUsage = (text, Now);
+        return text;
+    }
+
+    /// <summary>Reports a slow disk if all recent flushes were slow, or the current flush is hanging.</summary>
+    private NodeCondition? CheckLatency()
+    {
+        var took = TimeSpan.Zero;
+        if ((host.Session as MemberSession)?.Runner is { } runner)
+        {
+            took = runner.DiskSilence > SlowFlush ? runner.DiskSilence : TimeSpan.FromMilliseconds(runner.FlushSamples.Fastest(SlowFlushes));
+        }
+
+        return took < SlowFlush ? null : new(NodeConditionKind.DiskSlow, $"The disk of {Name} is slow: a small write took {Age.Format((long)took.TotalMilliseconds)}. The node leads only if no other voter can. Check the kernel log for a failing disk, and check what else uses the disk.");
+    }
+
+    /// <summary>Returns the backup folder if it is on this node, and otherwise an empty string.</summary>
+    private string LocalBackupFolder()
+    {
+        var to = host.Session is { } session ? BackupSettings.From(session.Store.Read().State.Vars).To : "";
+        if (to.StartsWith('/'))
+        {
+            return to;
+        }
+
+        return to.Split(':', 2) is [var node, ['/', ..] folder] && node == host.Session!.NodeName ? folder : "";
+    }
+}

@@ -1,0 +1,74 @@
+using Google.Protobuf.Collections;
+using Pryv.V1;
+
+namespace Pryvd.Agent.Monitoring;
+
+/// <summary>
+/// Merges the metrics that several nodes report for one subject, such as an instance that moved or a host name with several
+/// proxies.
+/// </summary>
+internal static class MetricMerger
+{
+    private static readonly MetricKind[] _measures = Enum.GetValues<MetricKind>();
+
+    /// <summary>Merges the replies into one.</summary>
+    /// <param name="replies">The nodes' clocks must be nearly in sync. A reply without metrics has no time.</param>
+    /// <param name="isCurrent">Whether each series has only its current value.</param>
+    public static GetFiguresReply Merge(IReadOnlyList<GetFiguresReply> replies, bool isCurrent)
+    {
+        var sum = new GetFiguresReply { EndMs = replies.Max(reply => reply.EndMs), StepMs = replies.Max(reply => reply.StepMs) };
+        var bySubject = new Dictionary<string, SubjectFigures>(StringComparer.Ordinal);
+        foreach (var reply in replies)
+        {
+            var lagSteps = isCurrent || sum.StepMs == 0 ? 0 : (int)Math.Min(int.MaxValue, (sum.EndMs - reply.EndMs) / sum.StepMs);
+            foreach (var metrics in reply.Figures)
+            {
+                if (!bySubject.TryGetValue(metrics.Subject, out var all))
+                {
+                    sum.Figures.Add(bySubject[metrics.Subject] = all = new SubjectFigures { Subject = metrics.Subject, CpuMost = metrics.CpuMost, MemoryMost = metrics.MemoryMost, DiskMost = metrics.DiskMost });
+                }
+
+                Array.ForEach(_measures, measure => Add(Field(all, measure), Field(metrics, measure), lagSteps, measure >= MetricKind.Median ? Math.Max : (one, other) => one + other));
+            }
+        }
+
+        return sum;
+    }
+
+    public static RepeatedField<float> Field(SubjectFigures metrics, MetricKind measure) => measure switch
+    {
+        MetricKind.Cpu => metrics.Cpu,
+        MetricKind.Memory => metrics.Memory,
+        MetricKind.Disk => metrics.Disk,
+        MetricKind.Network => metrics.Network,
+        MetricKind.Requests => metrics.Requests,
+        MetricKind.Errors => metrics.Errors,
+        MetricKind.Median => metrics.MedianSeconds,
+        MetricKind.Late => metrics.LateSeconds,
+        _ => metrics.SlowSeconds,
+    };
+
+    /// <summary>Merges one node's series into the total.</summary>
+    /// <param name="lagSteps">Number of steps by which the series ends earlier than the total.</param>
+    /// <param name="combine">Combines two values. Latencies cannot be added.</param>
+    private static void Add(RepeatedField<float> sum, RepeatedField<float> values, int lagSteps, Func<float, float, float> combine)
+    {
+        if (sum.Count == 0)
+        {
+            sum.AddRange(values.Select(_ => MetricRingBuffer.Unknown));
+        }
+
+        for (var at = lagSteps; at < values.Count; at++)
+        {
+            var (before, more) = (sum[at - lagSteps], values[at]);
+            if (before < 0)
+            {
+                sum[at - lagSteps] = more;
+            }
+            else
+            {
+                sum[at - lagSteps] = more < 0 ? before : combine(before, more);
+            }
+        }
+    }
+}

@@ -1,0 +1,118 @@
+using System.IO.Hashing;
+using System.Runtime.ExceptionServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace Pryvd.Backup.Snapshots;
+
+/// <summary>
+/// Tracks the content of a copied file by block hashes. A large file with few changes is read once, and only the changed blocks
+/// are written.
+/// </summary>
+internal sealed class CopiedContent
+{
+    private const int BlockBytes = 64 << 10;
+    private const int BlocksPerChunk = 128;
+    private const int SeekData = 3;
+    private const nuint FiClone = 0x40049409;
+
+    private static readonly byte[] Zeros = new byte[BlockBytes];
+
+    // Marks a block that may be only partly present in the copy.
+    private const ulong Unknown = 1;
+
+    /// <summary>The hash of each block, or 0 for a hole in the copy.</summary>
+    private ulong[] _blockHashes = [];
+
+    /// <summary>Disk space used by the copy, or 0 while it shares the source's data.</summary>
+    private long _allocatedBytes;
+
+    /// <param name="from">The source. If it is truncated during the call, the next update repairs the copy.</param>
+    /// <param name="to">The copy, which must be the same file on every call.</param>
+    /// <param name="stat">The source's current metadata.</param>
+    /// <param name="reserve">Called with the number of bytes before more disk space is used.</param>
+    /// <param name="cancel">Aborts the update; the next call continues it.</param>
+    public void Update(SafeFileHandle from, SafeFileHandle to, DiskEntry stat, Action<long> reserve, CancellationToken cancel)
+    {
+        if (_allocatedBytes == 0 && TryClone(from, to))
+        {
+            return;
+        }
+
+        reserve(Math.Max(0, stat.Bytes - _allocatedBytes));
+        _allocatedBytes = Math.Max(_allocatedBytes, Math.Max(1, stat.Bytes));
+        Resize(to, stat.Length);
+
+        var (hasHoles, chunks) = (stat.Bytes < stat.Length, (_blockHashes.Length + BlocksPerChunk - 1) / BlocksPerChunk);
+        if (chunks == 1)
+        {
+            UpdateChunk(from, to, stat.Length, 0, hasHoles, cancel);
+        }
+        else
+        {
+            try
+            {
+                Parallel.For(0, chunks, new ParallelOptions { CancellationToken = cancel }, chunk => UpdateChunk(from, to, stat.Length, chunk, hasHoles, cancel));
+            }
+            catch (AggregateException failures)
+            {
+                ExceptionDispatchInfo.Throw(failures.InnerExceptions[0]);
+            }
+        }
+    }
+
+    /// <summary>Creates a reflink if the file system supports it, which takes neither time nor space.</summary>
+    private static bool TryClone(SafeFileHandle from, SafeFileHandle to)
+    {
+        RandomAccess.SetLength(to, 0);
+        return DiskCalls.Clone(to, FiClone, from) == 0;
+    }
+
+    private void Resize(SafeFileHandle to, long length)
+    {
+        var previousLength = RandomAccess.GetLength(to);
+        Array.Resize(ref _blockHashes, (int)((length + BlockBytes - 1) / BlockBytes));
+        if (previousLength == length)
+        {
+            return;
+        }
+
+        RandomAccess.SetLength(to, length);
+        if (Math.Min(previousLength, length) is var cut && cut % BlockBytes != 0)
+        {
+            _blockHashes[cut / BlockBytes] = Unknown;
+        }
+    }
+
+    private void UpdateChunk(SafeFileHandle from, SafeFileHandle to, long length, int chunk, bool hasHoles, CancellationToken cancel)
+    {
+        var buffer = new byte[BlockBytes];
+        for (var number = chunk * BlocksPerChunk; number < Math.Min(_blockHashes.Length, (chunk + 1) * BlocksPerChunk); number++)
+        {
+            cancel.ThrowIfCancellationRequested();
+            var at = (long)number * BlockBytes;
+            var size = (int)Math.Min(BlockBytes, length - at);
+            var isHole = hasHoles && DiskCalls.Seek(from, at, SeekData) is var data && (data < 0 || data >= at + BlockBytes);
+            var block = isHole ? Zeros.AsSpan(0, size) : buffer.AsSpan(0, Read(from, buffer.AsSpan(0, size), at));
+            var hash = isHole || block.SequenceEqual(Zeros.AsSpan(0, block.Length)) ? 0 : XxHash3.HashToUInt64(block);
+            if (hash != _blockHashes[number])
+            {
+                RandomAccess.Write(to, block, at);
+
+                // A short read means that the file was just truncated. By the next update it may have its old length again, with
+                // zeros where the copy still has the old data.
+                _blockHashes[number] = block.Length < size ? Unknown : hash;
+            }
+        }
+    }
+
+    private static int Read(SafeFileHandle from, Span<byte> buffer, long at)
+    {
+        var length = 0;
+        for (int read; length < buffer.Length && (read = RandomAccess.Read(from, buffer[length..], at + length)) > 0;)
+        {
+            length += read;
+        }
+
+        return length;
+    }
+}

@@ -1,0 +1,76 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace Pryvd.Backup.Snapshots;
+
+/// <summary>
+/// Wraps the libc calls that address files relative to an open directory. Symbolic links therefore cannot redirect them, and
+/// names need not be UTF-8. Names are null-terminated. Each call returns -1 on failure.
+/// </summary>
+internal static class DiskCalls
+{
+    private const string Library = "libc";
+
+    [DllImport(Library, EntryPoint = "openat", SetLastError = true)]
+    public static extern SafeFileHandle Open(SafeFileHandle folder, byte[] name, int flags, uint mode);
+
+    [DllImport(Library, EntryPoint = "statx", SetLastError = true)]
+    public static extern int Stat(SafeFileHandle folder, byte[] name, int flags, uint mask, [Out] byte[] record);
+
+    [DllImport(Library, EntryPoint = "mkdirat", SetLastError = true)]
+    public static extern int MakeFolder(SafeFileHandle folder, byte[] name, uint mode);
+
+    [DllImport(Library, EntryPoint = "linkat", SetLastError = true)]
+    public static extern int Link(SafeFileHandle folder, byte[] name, SafeFileHandle newFolder, byte[] newName, int flags);
+
+    [DllImport(Library, EntryPoint = "unlinkat", SetLastError = true)]
+    public static extern int Remove(SafeFileHandle folder, byte[] name, int flags);
+
+    [DllImport(Library, EntryPoint = "readlinkat", SetLastError = true)]
+    public static extern nint ReadLink(SafeFileHandle folder, byte[] name, [Out] byte[] target, nint size);
+
+    [DllImport(Library, EntryPoint = "symlinkat", SetLastError = true)]
+    public static extern int MakeLink(byte[] target, SafeFileHandle folder, byte[] name);
+
+    [DllImport(Library, EntryPoint = "mknodat", SetLastError = true)]
+    public static extern int MakeNode(SafeFileHandle folder, byte[] name, uint mode, ulong device);
+
+    /// <summary>FICLONE: both files share their data until one of them is written to.</summary>
+    [DllImport(Library, EntryPoint = "ioctl", SetLastError = true)]
+    public static extern int Clone(SafeFileHandle to, nuint request, SafeFileHandle from);
+
+    [DllImport(Library, EntryPoint = "lseek", SetLastError = true)]
+    public static extern long Seek(SafeFileHandle file, long offset, int whence);
+
+    [DllImport(Library, EntryPoint = "fchown", SetLastError = true)]
+    public static extern int ChangeOwner(SafeFileHandle file, uint user, uint group);
+
+    [DllImport(Library, EntryPoint = "fchownat", SetLastError = true)]
+    public static extern int ChangeOwner(SafeFileHandle folder, byte[] name, uint user, uint group, int flags);
+
+    [DllImport(Library, EntryPoint = "fchmod", SetLastError = true)]
+    public static extern int ChangeMode(SafeFileHandle file, uint mode);
+
+    /// <param name="times">Seconds and nanoseconds of the access time, then of the modification time.</param>
+    [DllImport(Library, EntryPoint = "futimens", SetLastError = true)]
+    public static extern int SetTimes(SafeFileHandle file, long[] times);
+
+    [DllImport(Library, EntryPoint = "flistxattr", SetLastError = true)]
+    public static extern nint ListAttributes(SafeFileHandle file, [Out] byte[] names, nint size);
+
+    [DllImport(Library, EntryPoint = "fgetxattr", SetLastError = true)]
+    public static extern nint ReadAttribute(SafeFileHandle file, byte[] name, [Out] byte[] value, nint size);
+
+    [DllImport(Library, EntryPoint = "fsetxattr", SetLastError = true)]
+    public static extern int SetAttribute(SafeFileHandle file, byte[] name, byte[] value, nint size, int flags);
+
+    [DllImport(Library, EntryPoint = "fdopendir", SetLastError = true)]
+    public static extern nint OpenDir(int folder);
+
+    /// <summary>Returns a pointer to the next struct dirent, or zero at the end.</summary>
+    [DllImport(Library, EntryPoint = "readdir", SetLastError = true)]
+    public static extern nint ReadDir(nint list);
+
+    [DllImport(Library, EntryPoint = "closedir", SetLastError = true)]
+    public static extern int CloseDir(nint list);
+}

@@ -1,0 +1,112 @@
+using System.Diagnostics;
+using Pryvd.Hosting;
+
+namespace Pryvd.Backup.Snapshots;
+
+/// <summary>
+/// Backs up the files of a running instance as of one point in time. A local copy is updated while the instance runs and
+/// completed while the instance is frozen. The instance then resumes, and the copy is backed up.
+/// </summary>
+/// <param name="writer">Writes to the repository.</param>
+/// <param name="home">The instance's data folder.</param>
+/// <param name="freeze">Runs an action while writes are blocked. Returns why the freeze ended early, or null.</param>
+internal sealed class SnapshotBackup(BackupWriter writer, BackupTaskSpec task, string home, Func<Func<CancellationToken, Task>, CancellationToken, Task<string?>> freeze)
+{
+    private const int MaxAttempts = 3;
+    private const int MaxLivePasses = 5;
+
+    /// <summary>
+    /// Live passes repeat until one is this fast, because the frozen pass takes about as long as the last live pass.
+    /// </summary>
+    private static readonly TimeSpan TargetPassDuration = TimeSpan.FromMilliseconds(200);
+
+    /// <returns>A summary of the backup, or the reason why no snapshot could be taken and nothing was stored.</returns>
+    /// <exception cref="ResticException">The repository did not accept the backup.</exception>
+    public async Task<(string? Saved, string Why)> RunAsync(CancellationToken cancel)
+    {
+        for (var attempt = 1; attempt <= MaxAttempts; attempt++)
+        {
+            try
+            {
+                if (await TryOnceAsync(cancel) is { } outcome)
+                {
+                    return outcome;
+                }
+            }
+            catch (IOException failure)
+            {
+                return (null, failure.Message);
+            }
+        }
+
+        return (null, "files that had been unchanged for a long time were modified during the backup");
+    }
+
+    /// <returns>Null if the instance modified a file that is hard-linked into the copy. The next attempt copies that
+    /// file.</returns>
+    private async Task<(string? Saved, string Why)?> TryOnceAsync(CancellationToken cancel)
+    {
+        var copy = $"{task.Beside}/home";
+        SavedResult? saved = null;
+        IReadOnlySet<ulong> files;
+        try
+        {
+            DirectoryTree.Delete(task.Beside);
+            Directory.CreateDirectory(task.Beside, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            Directory.CreateDirectory(copy);
+            var before = LastBackupRecord.Read(task.Before);
+            var tree = new TreeCopy(home, copy, DateTimeOffset.UtcNow, before?.Ended) { SavedIdentities = before?.Files ?? new HashSet<ulong>() };
+            if (await TakeAsync(tree, cancel) is { } why)
+            {
+                return (null, why);
+            }
+
+            (files, var hasReusedIdentity) = tree.Identities();
+            var parent = hasReusedIdentity ? null : before?.Copy;
+            saved = await writer.RunAsync(task with { Tags = [.. task.Tags, StoredBackup.PointInTimeTag] }, copy, parent, cancel);
+            if (tree.HasModifiedLink())
+            {
+                await writer.ForgetAsync(saved.Copy, cancel);
+                return null;
+            }
+        }
+        finally
+        {
+            DirectoryTree.Delete(task.Beside);
+        }
+
+        try
+        {
+            new LastBackupRecord(saved.Copy, DateTimeOffset.UtcNow, files).Write(task.Before);
+        }
+        catch (IOException)
+        {
+            // The backup succeeded. Without this record the next backup only reads more than necessary.
+        }
+
+        return (saved.Summary, "");
+    }
+
+    /// <returns>Why the copy is not a consistent snapshot, or null if it is.</returns>
+    private async Task<string?> TakeAsync(TreeCopy tree, CancellationToken cancel)
+    {
+        string? why = null;
+        for (var attempt = 1; attempt <= MaxAttempts; attempt++)
+        {
+            var started = 0L;
+            for (var round = 1; round == 1 || (round <= MaxLivePasses && Stopwatch.GetElapsedTime(started) > TargetPassDuration); round++)
+            {
+                started = Stopwatch.GetTimestamp();
+                tree.Update(isFrozen: false, cancel);
+            }
+
+            why = await freeze(stop => Task.Run(() => tree.Update(isFrozen: true, stop), stop), cancel);
+            if (why is null)
+            {
+                break;
+            }
+        }
+
+        return why;
+    }
+}

@@ -1,0 +1,346 @@
+using System.IO.Hashing;
+using System.Text;
+using Pryvd.Hosting;
+using Pryvd.Model;
+
+namespace Pryvd.Backup.Snapshots;
+
+/// <summary>
+/// Repeatedly synchronizes a copy with a source folder. Files that have been unchanged for a long time are hard-linked, so the
+/// time and space needed depend only on recent writes. Changes are detected by ctime.
+/// </summary>
+/// <param name="source">The folder that the instance writes to.</param>
+/// <param name="copy">An empty private folder, preferably on the same file system.</param>
+/// <param name="now">The local machine's time, which file timestamps use.</param>
+/// <param name="readAt">Files with a later ctime count as recently written, regardless of their mtime. Null if unknown.</param>
+internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, DateTimeOffset? readAt)
+{
+    /// <summary>
+    /// Files unchanged for this long are hard-linked. A database writes to its active files more often than this.
+    /// </summary>
+    private static readonly TimeSpan ColdAge = TimeSpan.FromDays(7);
+
+    /// <summary>
+    /// Disk space reserved for the node's log and state. On a large disk, a tenth is reserved for the workloads instead.
+    /// </summary>
+    private const long SpareBytes = 256L << 20;
+
+    /// <summary>Estimated memory use per tracked file.</summary>
+    private const int BytesPerEntry = 600;
+
+    private const long NanosPerMilli = 1_000_000;
+
+    /// <summary>The kernel's clock for file timestamps lags slightly.</summary>
+    private const long MarginMs = 100;
+
+    private readonly long _coldBefore = (now - ColdAge).ToUnixTimeMilliseconds() * NanosPerMilli;
+    private readonly long _readAt = readAt?.ToUnixTimeMilliseconds() * NanosPerMilli ?? long.MaxValue;
+    private readonly CopyEntry _root = new() { Children = [] };
+
+    // Copied files by device and inode, so that hard links in the source become hard links in the copy.
+    private readonly Dictionary<(uint Device, ulong Inode), (string Path, CopyEntry Known)> _byInode = [];
+
+    // Changes before this time were flushed before the last pass read them, so any later write updates the ctime.
+    private long _flushed;
+    private long _freeBytes;
+
+    // Use at most a quarter of the memory, because the workloads need the rest.
+    private readonly long _maxEntries = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / BytesPerEntry;
+    private long _entries;
+
+    /// <summary>The <see cref="Identities"/> of the previous backup, which copied files must not have again.</summary>
+    public IReadOnlySet<ulong> SavedIdentities { get; init; } = new HashSet<ulong>();
+
+    /// <param name="isFrozen">Whether writes are blocked. If not, the disk is flushed first, because writes to a memory-mapped
+    /// file update its timestamps again only after a flush.</param>
+    /// <param name="cancel">Aborts the update; the next call continues it.</param>
+    /// <exception cref="IOException">A file cannot be copied, or there is not enough space.</exception>
+    public void Update(bool isFrozen, CancellationToken cancel)
+    {
+        var started = (DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - MarginMs) * NanosPerMilli;
+        if (!isFrozen)
+        {
+            DurableFile.FlushAll(source);
+        }
+
+        _byInode.Clear();
+        _entries = 0;
+        var disk = new DriveInfo(copy);
+        _freeBytes = disk.AvailableFreeSpace - Math.Max(SpareBytes, disk.TotalSize / 10);
+        using var from = DiskFolder.Open(source);
+        using var to = DiskFolder.Open(copy);
+        new Pass(this, to, cancel).SyncFolder(from, to, _root, "");
+        _flushed = isFrozen ? _flushed : started;
+    }
+
+    /// <summary>
+    /// Returns whether a hard-linked file was modified after the last update, which makes the copy inconsistent.
+    /// </summary>
+    public bool HasModifiedLink()
+    {
+        using var root = DiskFolder.Open(copy);
+        return HasModifiedLink(root, _root);
+    }
+
+    /// <summary>
+    /// A hash of path and inode for each file of the copy. Restic skips a file whose path, inode, size and modification time are
+    /// those in the previous backup. File systems reuse inodes, and a mapped write can leave size and time unchanged.
+    /// </summary>
+    /// <returns>The hashes, and whether a copied file has one of <see cref="SavedIdentities"/>, so restic might skip it.</returns>
+    public (IReadOnlySet<ulong> All, bool HasReused) Identities()
+    {
+        var all = new HashSet<ulong>();
+        var hasReused = false;
+        Add(_root, "");
+        return (all, hasReused);
+
+        void Add(CopyEntry folder, string path)
+        {
+            foreach (var (name, entry) in folder.Children)
+            {
+                if (entry.IsFolder)
+                {
+                    Add(entry, $"{path}{name}/");
+                    continue;
+                }
+
+                var identity = Identity(path + name, entry.Content is null ? entry.Stat.Inode : entry.CopyInode);
+                all.Add(identity);
+                hasReused |= entry.Content is not null && SavedIdentities.Contains(identity);
+            }
+        }
+    }
+
+    private static ulong Identity(string path, ulong inode) => XxHash3.HashToUInt64(Encoding.Latin1.GetBytes(path), (long)inode);
+
+    private bool IsCold(DiskEntry stat) => stat.Written < _coldBefore;
+
+    private static bool HasModifiedLink(DiskFolder folder, CopyEntry known)
+    {
+        foreach (var (name, entry) in known.Children)
+        {
+            if (!entry.IsFolder)
+            {
+                if (entry is { Content: null, Stat.IsFile: true } && IsModified(folder.Stat(name), entry.Stat))
+                {
+                    return true;
+                }
+
+                continue;
+            }
+
+            using var inside = folder.OpenFolder(name);
+            if (inside is null || HasModifiedLink(inside, entry))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// A new ctime with a different link count is not a modification: the source was only deleted, and the copy keeps the
+    /// content.
+    /// </summary>
+    private static bool IsModified(DiskEntry? now, DiskEntry stat) => now is null || now.Written != stat.Written || (now.Changed != stat.Changed && now.Links == stat.Links);
+
+    /// <summary>One file or folder in the copy.</summary>
+    private sealed class CopyEntry
+    {
+        private static readonly Dictionary<string, CopyEntry> Nothing = [];
+
+        public DiskEntry Stat { get; set; } = null!;
+
+        public Dictionary<string, CopyEntry> Children { get; init; } = Nothing;
+
+        public bool IsFolder => Children != Nothing;
+
+        /// <summary>Null if the entry is a hard link to the source.</summary>
+        public CopiedContent? Content { get; init; }
+
+        /// <summary>The inode of the copied file, if there is <see cref="Content"/>.</summary>
+        public ulong CopyInode { get; init; }
+    }
+
+    private sealed class Pass(TreeCopy tree, DiskFolder root, CancellationToken cancel)
+    {
+        public void SyncFolder(DiskFolder from, DiskFolder to, CopyEntry known, string path)
+        {
+            var names = from.Names();
+            foreach (var deleted in known.Children.Keys.Except(names).ToList())
+            {
+                Remove(to, known, deleted);
+            }
+
+            foreach (var name in names)
+            {
+                cancel.ThrowIfCancellationRequested();
+                if (++tree._entries > tree._maxEntries)
+                {
+                    throw new IOException($"it has more than {tree._maxEntries} files, and this machine has too little memory for a copy of so many");
+                }
+
+                if (from.Stat(name) is not { } stat || !(stat.IsFolder ? SyncSubfolder(from, to, known, name, path) : SyncFile(from, to, known, name, stat, path)))
+                {
+                    Remove(to, known, name);
+                }
+            }
+
+            Attributes.Copy(from.Handle, to.Handle, DiskFolder.StatHandle(from.Handle));
+        }
+
+        /// <returns>False if the source folder no longer exists.</returns>
+        private bool SyncSubfolder(DiskFolder from, DiskFolder to, CopyEntry known, string name, string path)
+        {
+            if (known.Children.GetValueOrDefault(name) is not { IsFolder: true } inner)
+            {
+                Remove(to, known, name);
+                to.MakeFolder(name);
+                known.Children[name] = inner = new CopyEntry { Children = [] };
+            }
+
+            using var inside = from.OpenFolder(name);
+            using var copied = to.OpenFolder(name);
+            if (inside is null || !DiskFolder.StatHandle(inside.Handle).IsFolder)
+            {
+                return false;
+            }
+
+            SyncFolder(inside, copied!, inner, $"{path}{name}/");
+            return true;
+        }
+
+        /// <returns>False if the source file no longer exists.</returns>
+        private bool SyncFile(DiskFolder from, DiskFolder to, CopyEntry known, string name, DiskEntry stat, string path)
+        {
+            var previous = known.Children.GetValueOrDefault(name);
+            var inode = (stat.Device, stat.Inode);
+            if (stat.Links > 1 && tree._byInode.TryGetValue(inode, out var first) && (previous == first.Known || TryLinkToCopy(first, to, known, name)))
+            {
+                return true;
+            }
+
+            if (!IsSame(previous, stat) && !(IsCopied(previous, stat) ? Update(from, to, name, previous!) : Create(from, to, known, name, stat, path)))
+            {
+                return false;
+            }
+
+            tree._byInode[inode] = (path + name, known.Children[name]);
+            return true;
+        }
+
+        private bool IsSame(CopyEntry? previous, DiskEntry stat) =>
+            previous is { IsFolder: false } && previous.Stat.IsSameInode(stat) && previous.Stat.Changed == stat.Changed && (previous.Content is null || stat.Changed < tree._flushed);
+
+        private static bool IsCopied(CopyEntry? previous, DiskEntry stat) => previous is { Content: not null } && previous.Stat.IsSameInode(stat);
+
+        /// <summary>Creates a hard link to a file that is already in the copy.</summary>
+        private bool TryLinkToCopy((string Path, CopyEntry Known) first, DiskFolder to, CopyEntry known, string name)
+        {
+            Remove(to, known, name);
+            if (!root.TryLink(first.Path, to, name))
+            {
+                return false;
+            }
+
+            known.Children[name] = first.Known;
+            if (first.Known.Content is null)
+            {
+                first.Known.Stat = to.Stat(name)!;
+            }
+
+            return true;
+        }
+
+        /// <returns>False if the source file no longer exists.</returns>
+        private bool Create(DiskFolder from, DiskFolder to, CopyEntry known, string name, DiskEntry stat, string path)
+        {
+            var wasThere = known.Children.GetValueOrDefault(name)?.Stat?.IsSameInode(stat) == true;
+            Remove(to, known, name);
+            if ((!stat.IsFile || (!wasThere && tree.IsCold(stat) && stat.Changed < tree._readAt)) && from.TryLink(name, to, name))
+            {
+                // The source may have been replaced in the meantime, so check the linked file again.
+                if (to.Stat(name) is { } linked && (!linked.IsFile || tree.IsCold(linked)))
+                {
+                    known.Children[name] = new CopyEntry { Stat = linked };
+                    return true;
+                }
+
+                to.Remove(name, isFolder: false);
+            }
+
+            if (stat.IsFile)
+            {
+                known.Children[name] = new CopyEntry { Stat = stat, Content = new CopiedContent(), CopyInode = Create(to, name, path) };
+                return Update(from, to, name, known.Children[name]);
+            }
+
+            to.MakeLike(name, from, stat);
+            known.Children[name] = new CopyEntry { Stat = stat };
+            return true;
+        }
+
+        /// <returns>False if the source file no longer exists.</returns>
+        private bool Update(DiskFolder from, DiskFolder to, string name, CopyEntry known)
+        {
+            using var file = from.Read(name);
+            if (file is null || DiskFolder.StatHandle(file) is not { IsFile: true } stat)
+            {
+                return false;
+            }
+
+            // The file counts as changed until it has been copied completely.
+            known.Stat = stat with { Changed = 0 };
+            using var target = to.Write(name, isNew: false);
+            known.Content!.Update(file, target, stat, Reserve, cancel);
+            Attributes.Copy(file, target, stat);
+            known.Stat = stat;
+            return true;
+        }
+
+        /// <summary>Creates an empty file with another inode than the previous backup has at this path, and returns the inode.</summary>
+        private ulong Create(DiskFolder to, string name, string path)
+        {
+            using var first = to.Write(name, isNew: true);
+            var inode = DiskFolder.StatHandle(first).Inode;
+            if (!tree.SavedIdentities.Contains(Identity(path + name, inode)))
+            {
+                return inode;
+            }
+
+            // The first file is still open, so its inode cannot be reused.
+            to.Remove(name, isFolder: false);
+            using var second = to.Write(name, isNew: true);
+            return DiskFolder.StatHandle(second).Inode;
+        }
+
+        private void Reserve(long bytes)
+        {
+            tree._freeBytes -= bytes;
+            if (tree._freeBytes < 0)
+            {
+                throw new IOException($"there is not enough space on its disk to copy the recently written files; {Quantities.FormatApproximateSize(-tree._freeBytes)} more are needed");
+            }
+        }
+
+        private static void Remove(DiskFolder folder, CopyEntry known, string name)
+        {
+            if (!known.Children.Remove(name, out var entry))
+            {
+                return;
+            }
+
+            if (entry.IsFolder)
+            {
+                using var inside = folder.OpenFolder(name)!;
+                foreach (var inner in entry.Children.Keys.ToList())
+                {
+                    Remove(inside, entry, inner);
+                }
+            }
+
+            folder.Remove(name, entry.IsFolder);
+        }
+    }
+}

@@ -1,0 +1,128 @@
+using System.Text.Json.Nodes;
+using Pryv.V1;
+using Pryvd.Cli.Formatting;
+using Pryvd.Model;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>
+/// Applies component files or rolls back to a previous version: shows the plan, asks for confirmation, applies the change and
+/// waits until all instances are healthy.
+/// </summary>
+/// <param name="files">Contains no files for a rollback.</param>
+/// <param name="previous">The version to roll back to, or null to apply files.</param>
+internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? previous = null)
+{
+    /// <summary>Time that a node needs to report on a change that does not restart the instance.</summary>
+    public static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(1);
+
+    /// <param name="yes">Skips the confirmation.</param>
+    /// <param name="isDetached">Returns without waiting for the instances.</param>
+    /// <param name="ifVersion">The version that the single component must have, or null for the version on which the plan was
+    /// based.</param>
+    public async Task Run(bool yes, bool isDetached, long? ifVersion)
+    {
+        var plan = await Plan();
+        if (!yes)
+        {
+            await Confirm(plan);
+        }
+
+        await new ArtifactUpload(call).Upload(files.Uploads);
+        await files.Secrets.UploadAsync(call);
+        var reply = await Apply(plan, ifVersion);
+        if (yes)
+        {
+            Show(ComponentFormatter.Lines(reply.Components).Concat(files.Secrets.Lines).Concat(ComponentFormatter.Steps(plan)).Concat(ComponentFormatter.Notes(plan)));
+        }
+
+        var wait = new HealthyWait(call)
+        {
+            MinHealthyTime = reply.Components.Any(IsReportedLater) ? ReportDelay : TimeSpan.Zero,
+            New = reply.Components.Where(diff => diff.Change == "new").Select(diff => diff.Name).ToHashSet(StringComparer.Ordinal),
+        };
+        var found = isDetached ? [] : await wait.Run(reply.Components.Zip(reply.Versions).ToDictionary(item => item.First.Name, item => item.Second));
+        var isRunning = found.Any(component => !component.Stopped);
+        var isHealthy = wait.AwaitingOperator.Count == 0 && isRunning;
+        Show(isHealthy ? await files.Secrets.DeleteUnusedAsync(call) : []);
+        call.Output.Print(ToJson(reply, isHealthy), Summary(reply, isDetached, isRunning, wait.AwaitingOperator));
+        foreach (var component in call.Output.IsJson ? [] : found.Where(component => component.Instances.Any(instance => instance.NextRunMs > 0)))
+        {
+            Report.Note(call.Terminal, $"{component.Name} runs next at {call.Output.Time(component.Instances.Where(instance => instance.NextRunMs > 0).Min(instance => instance.NextRunMs))}; 'pryvd component trigger {component.Name}' runs it now.");
+        }
+    }
+
+    public static JsonObject ToJson(ApplyComponentsReply reply, bool isHealthy) => new()
+    {
+        ["index"] = reply.Index,
+        ["components"] = JsonText.Array(reply.Components.Zip(reply.Versions), item =>
+        {
+            var json = ComponentJson.Diff(item.First);
+            json["version"] = item.Second;
+            return json;
+        }),
+        ["healthy"] = isHealthy,
+    };
+
+    private async Task<PlanComponentsReply> Plan()
+    {
+        var request = new PlanComponentsRequest { Files = { files.Files }, Former = previous };
+        return files.Secrets.RemoveResolvedWaits(await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options)));
+    }
+
+    private async Task Confirm(PlanComponentsReply plan)
+    {
+        Show(ComponentFormatter.Lines(plan).Concat(files.Secrets.Lines));
+        if (ComponentFormatter.Changes(plan) || plan.ReturnsData || files.Secrets.Values.Count > 0)
+        {
+            await Question.Confirm(call, yes: false, "The cluster will make these changes.");
+        }
+    }
+
+    /// <summary>
+    /// Sends the versions on which the plan was based, so that the request fails after a concurrent change instead of doing
+    /// something that was not shown.
+    /// </summary>
+    private Task<ApplyComponentsReply> Apply(PlanComponentsReply plan, long? ifVersion) => call.Write((id, options) =>
+    {
+        var request = new ApplyComponentsRequest { RequestId = id, Files = { files.Files }, Former = previous, SeenVersions = { plan.Versions } };
+        if (ifVersion is { } version)
+        {
+            request.IfVersion = version;
+        }
+
+        return call.Daemon.Components.ApplyComponentsAsync(request, options);
+    });
+
+    /// <summary>
+    /// Returns whether checks, files or a part's process count changed. After such a change, instances still appear healthy until
+    /// their nodes report pending checks or a failure.
+    /// </summary>
+    private static bool IsReportedLater(ComponentDiff diff) => diff.Change == "changed" && diff.Fields.Any(field => $".{field.Path}" is var path
+        && (path.Contains(".checks", StringComparison.Ordinal) || path.Contains(".files", StringComparison.Ordinal) || (path.StartsWith(".parts", StringComparison.Ordinal) && path.EndsWith(".count", StringComparison.Ordinal))));
+
+    private void Show(IEnumerable<string> lines)
+    {
+        if (!call.Output.IsJson)
+        {
+            lines.ToList().ForEach(line => call.Terminal.Out.WriteLine(Visible.InFile(line)));
+        }
+    }
+
+    private static string Summary(ApplyComponentsReply reply, bool isDetached, bool isRunning, SortedDictionary<string, string> paused)
+    {
+        var changed = reply.Components.Count(diff => diff.Change != "unchanged");
+        var what = $"{reply.Components.Count} {(reply.Components.Count == 1 ? "component" : "components")} applied, {changed} changed";
+        if (isDetached)
+        {
+            return $"{what}. See 'pryvd component list'.";
+        }
+
+        if (paused.Count == 0)
+        {
+            return $"{what}{(isRunning ? "; all instances are healthy" : "")}.";
+        }
+
+        return Visible.Sanitize($"{what}. {string.Join(" ", paused.Values.Select(Sentence.WithPeriod))}");
+    }
+}

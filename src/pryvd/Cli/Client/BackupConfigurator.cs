@@ -1,0 +1,86 @@
+using System.Text.Json.Nodes;
+using Pryv.V1;
+using Pryvd.Backup;
+using Pryvd.Cli.Parsing;
+using Pryvd.Cli.Verbs;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>
+/// Stores the backup settings in the cluster and initializes the repository if necessary. The settings are stored first, so that
+/// rejected settings create nothing and the cluster has the key before anything is encrypted with it.
+/// </summary>
+/// <param name="currentSettings">The previous settings by key, without JSON quotes.</param>
+internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, string> currentSettings)
+{
+    /// <returns>Whether the repository was created.</returns>
+    /// <exception cref="ResticException">The repository cannot be opened. Nothing was changed.</exception>
+    /// <exception cref="CliException">The repository cannot be created. The previous settings are in effect.</exception>
+    public async Task<bool> SetAsync(Repository repository, IReadOnlyList<VarAssignment> settings)
+    {
+        var copies = BackupLocationOptions.CatalogOf(call, repository);
+        var isNew = !await copies.ExistsAsync(call.Stop);
+        if (isNew && repository.Environment[Repository.LocationVariable] is ['/', ..] folder)
+        {
+            RequireWritable(folder);
+        }
+
+        await VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { settings } });
+        if (isNew)
+        {
+            await InitAsync(copies, repository, settings);
+        }
+
+        return isNew;
+    }
+
+    /// <summary>
+    /// Checked before the settings change, because only backups made since the location was last set count as current.
+    /// </summary>
+    private static void RequireWritable(string folder)
+    {
+        var existing = folder;
+        while (!Path.Exists(existing))
+        {
+            existing = Path.GetDirectoryName(existing)!;
+        }
+
+        try
+        {
+            Directory.CreateDirectory(Path.Combine(existing, $".pryvd-{Guid.NewGuid():N}")).Delete();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw CliException.Failed(
+                $"Backups cannot go to {folder}, because no folder can be created in {existing}: {failure.Message.TrimEnd('.')}. Nothing was changed.",
+                "check the name, and that its disk is mounted and writable for you");
+        }
+    }
+
+    private async Task InitAsync(BackupCatalog copies, Repository repository, IReadOnlyList<VarAssignment> settings)
+    {
+        try
+        {
+            await copies.InitAsync(call.Stop);
+        }
+        catch (ResticException failure)
+        {
+            await RollBackAsync(settings);
+            throw CliException.Failed(failure.Message, $"if a repository was created there despite the error, its key is {repository.Environment[Repository.KeyVariable]}");
+        }
+    }
+
+    private async Task RollBackAsync(IReadOnlyList<VarAssignment> settings)
+    {
+        var previous = settings.Where(item => currentSettings.ContainsKey(item.Key)).Select(item => new VarAssignment { Key = item.Key, Json = JsonValue.Create(currentSettings[item.Key]).ToJsonString(), Secret = item.Secret }).ToList();
+        if (previous.Count > 0)
+        {
+            await VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { previous } });
+        }
+
+        foreach (var item in settings.Where(item => !currentSettings.ContainsKey(item.Key)))
+        {
+            await call.Write((id, options) => call.Daemon.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = ScopeText.Default, Key = item.Key, RequestId = id }, options));
+        }
+    }
+}

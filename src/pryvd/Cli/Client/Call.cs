@@ -1,0 +1,201 @@
+using System.CommandLine;
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Cli.Contexts;
+using Pryvd.Cli.Parsing;
+using Pryvd.Cli.Formatting;
+using Pryvd.Rpc;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>One run of one verb: its arguments, its connection to the daemon, and its output.</summary>
+internal sealed class Call : IDisposable
+{
+    public static readonly TimeSpan DefaultLongTimeout = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan _defaultTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly GlobalOptions _globals;
+    private readonly ParseResult _arguments;
+    private readonly Lock _connecting = new();
+    private Connection? _connection;
+    private TimeSpan _connectDuration;
+
+    public Call(GlobalOptions globals, ParseResult arguments, CancellationToken stop)
+    {
+        _globals = globals;
+        _arguments = arguments;
+        Stop = stop;
+    }
+
+    public CancellationToken Stop { get; }
+
+    public Terminal Terminal => _globals.Terminal;
+
+    public DaemonEntryPoints? EntryPoints => _globals.EntryPoints;
+
+    /// <summary>Whether errors are also printed as JSON. Unlike <see cref="Output"/>, this accepts an invalid format, which may be the error.</summary>
+    public bool WantsJsonErrors => Text(_globals.Output, "PRYVD_OUTPUT") == "json";
+
+    public Output Output => field ??= new Output(Terminal, IsJson);
+
+    /// <summary>
+    /// The connection to the daemon. It is opened on first use, so that usage errors never reach the daemon, and reopened if its
+    /// ssh tunnel has closed.
+    /// </summary>
+    public Connection Daemon
+    {
+        get
+        {
+            lock (_connecting)
+            {
+                if (_connection is { IsTunnelClosed: true } broken)
+                {
+                    _connection = Reconnect(broken);
+                }
+
+                return _connection ??= Connect();
+            }
+        }
+    }
+
+    /// <summary>The context from --context or PRYVD_CONTEXT, or null.</summary>
+    public string? ContextName => Text(_globals.Context, "PRYVD_CONTEXT");
+
+    /// <summary>The value of --timeout, or of PRYVD_TIMEOUT; null when neither is set.</summary>
+    public TimeSpan? Timeout => ExplicitTimeout ?? TimeoutOfEnvironment;
+
+    /// <summary>How long a command waits for the cluster to carry out a change.</summary>
+    public TimeSpan LongTimeout => Timeout ?? DefaultLongTimeout;
+
+    /// <summary>The value of --timeout, ignoring PRYVD_TIMEOUT.</summary>
+    public TimeSpan? ExplicitTimeout => Value(_globals.Timeout);
+
+    public T? Value<T>(Option<T> option) => _arguments.GetValue(option);
+
+    public T Value<T>(Argument<T> argument) => _arguments.GetRequiredValue(argument);
+
+    public T? Optional<T>(Argument<T?> argument) => _arguments.GetValue(argument);
+
+    public ReadMode Mode(Option<bool> stale) => new() { Stale = Value(stale) };
+
+    /// <summary>Makes a read call. Retries until the timeout while there is no leader.</summary>
+    public Task<T> Read<T>(Func<CallOptions, AsyncUnaryCall<T>> call) => NewAttempts().Run(call);
+
+    /// <summary>Makes a write call. All retries use the same request id, so that the write is applied only once.</summary>
+    public async Task<T> Write<T>(Func<string, CallOptions, AsyncUnaryCall<T>> call)
+    {
+        var attempts = NewAttempts();
+        var id = await attempts.Run(options => Daemon.Cluster.NewRequestIdAsync(new NewRequestIdRequest(), options));
+        return await attempts.Run(options => call(id.RequestId, options));
+    }
+
+    /// <summary>Makes a write call and sets the request id on <paramref name="request"/>.</summary>
+    public Task<T> Write<T>(IIdentifiedRequest request, Func<CallOptions, AsyncUnaryCall<T>> call) => Write((id, options) =>
+    {
+        request.RequestId = id;
+        return call(options);
+    });
+
+    /// <summary>Makes a call without retries, for answers about this node's current state.</summary>
+    public async Task<T> Once<T>(Func<CallOptions, AsyncUnaryCall<T>> call, TimeSpan? timeout = null)
+    {
+        var remaining = RemainingTimeout(timeout ?? _defaultTimeout);
+        var deadline = Terminal.Clock.GetUtcNow() + remaining;
+        using var pending = call(new CallOptions(deadline: deadline.UtcDateTime, cancellationToken: Stop));
+        return await pending;
+    }
+
+    /// <summary>Options for a stream, which has no deadline unless one was given.</summary>
+    public CallOptions StreamOptions(TimeSpan? timeout) =>
+        new(deadline: timeout is { } bound ? (Terminal.Clock.GetUtcNow() + bound).UtcDateTime : null, cancellationToken: Stop);
+
+    /// <summary>
+    /// Converts an exception to a CLI error, probing the socket or the daemon's status if that gives a better explanation.
+    /// </summary>
+    public async Task<CliException> Explain(Exception e)
+    {
+        var failure = _connection is null ? Failure.FromException(e, Stop.IsCancellationRequested) : await Failure.Explain(e, _connection, Stop);
+        if (failure is { ExitCode: ExitCode.NotFound, Hint: null } && e is RpcException && _connection is not null)
+        {
+            return new CliException(failure.ExitCode, failure.Message, await NameSuggestions.Hint(_connection, _arguments.CommandResult.Tokens.Concat(_arguments.CommandResult.Children.SelectMany(child => child.Tokens)).Select(token => token.Value), Stop));
+        }
+
+        return failure is { ExitCode: ExitCode.WrongUsage, Hint: null } ? CliException.Usage(failure.Message, UsageError.SeeHelp(_arguments)) : failure;
+    }
+
+    /// <summary>Returns a copy of this call that ignores Ctrl-C, for work that must finish after an interrupt.</summary>
+    public Call Uncancellable() => new(_globals, _arguments, CancellationToken.None);
+
+    public void Dispose() => _connection?.Dispose();
+
+    /// <summary>
+    /// Command-line options take precedence over environment variables, which take precedence over the current context.
+    /// </summary>
+    private Connection Connect()
+    {
+        var socket = Value(_globals.Socket) ?? (Value(_globals.Context) is null ? Text(_globals.Socket, "PRYVD_SOCKET") : null);
+        if (socket is not null)
+        {
+            return new Connection(socket);
+        }
+
+        var contexts = ContextFile.Read(Terminal);
+        var address = contexts.Find(ContextName ?? contexts.Current);
+        if (address.Host is null)
+        {
+            return new Connection(address.Socket);
+        }
+
+        var start = Terminal.Clock.GetTimestamp();
+        var connection = OperatingSystem.IsWindows()
+            ? new Connection(SshPipe.Open(address, Terminal, Timeout, Stop), address.Host)
+            : new Connection(SshTunnel.Open(address, Terminal, Timeout, Stop), address.Host);
+        _connectDuration = Terminal.Clock.GetElapsedTime(start);
+        return connection;
+    }
+
+    /// <summary>Reports a failure to reconnect as an RPC failure, so that a watch keeps retrying.</summary>
+    private Connection Reconnect(Connection broken)
+    {
+        try
+        {
+            var connection = Connect();
+            broken.Dispose();
+            return connection;
+        }
+        catch (CliException failure)
+        {
+            throw new RpcException(new Status(StatusCode.Unavailable, failure.Message, failure));
+        }
+    }
+
+    /// <summary>
+    /// Connects, then returns the time left for the call. Connecting counts against an explicit timeout but not against the
+    /// default, because ssh can be slow.
+    /// </summary>
+    private TimeSpan RemainingTimeout(TimeSpan otherwise)
+    {
+        _ = Daemon;
+        return Timeout - _connectDuration ?? otherwise;
+    }
+
+    private bool IsJson => Text(_globals.Output, "PRYVD_OUTPUT") switch
+    {
+        null or "table" => false,
+        "json" => true,
+        { } other => throw CliException.Usage($"PRYVD_OUTPUT is '{other}'; it must be table or json."),
+    };
+
+    private TimeSpan? TimeoutOfEnvironment => Terminal.Environment("PRYVD_TIMEOUT") switch
+    {
+        null or "" => null,
+        { } text when DurationText.TryParse(text, out var timeout) => timeout,
+        { } text => throw CliException.Usage($"PRYVD_TIMEOUT is '{text}'; write a duration such as 500ms, 10s or 2m."),
+    };
+
+    private string? Text(Option<string?> option, string variable) =>
+        Value(option) ?? (Terminal.Environment(variable) is { Length: > 0 } text ? text : null);
+
+    private CallRetrier NewAttempts() => new(Terminal.Clock, RemainingTimeout(_defaultTimeout), Stop);
+}

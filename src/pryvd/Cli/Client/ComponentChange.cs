@@ -1,0 +1,42 @@
+using Pryv.V1;
+using Pryvd.Cli.Formatting;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Shared code of stop, start and restart: sends one request and prints what happens next.</summary>
+internal static class ComponentChange
+{
+    /// <param name="outcome">Describes what happens to the target.</param>
+    /// <param name="next">Advice for the user, or null to explain how to follow the change.</param>
+    public static async Task Run(Call call, string target, string change, string outcome, string? next = null)
+    {
+        var reply = await Send(call, target, change);
+        call.Output.Print(JsonViews.Write(reply), Visible.Sanitize($"{target} {outcome}; {next ?? $"'pryvd component show {target.Split('/')[0]}' shows the progress"}."));
+    }
+
+    public static Task<WriteReply> Send(Call call, string target, string change) => call.Write((id, options) =>
+        call.Daemon.Components.ChangeComponentAsync(new ChangeComponentRequest { RequestId = id, Target = target, Change = change }, options));
+
+    /// <summary>Reads the component, including all writes that completed before this call.</summary>
+    public static async Task<Component> Get(Call call, string name) =>
+        (await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = name }, options))).Component;
+
+    /// <summary>
+    /// Announces a change that affects a whole component. An interactive user must confirm it; scripts are not prompted.
+    /// </summary>
+    public static async Task Announce(Call call, bool yes, string what)
+    {
+        if (call.Output.IsJson)
+        {
+            return;
+        }
+
+        if (!yes && call.Terminal is { CanPrompt: true, OutIsTerminal: true })
+        {
+            await Question.Confirm(call, yes, what);
+            return;
+        }
+
+        Report.Note(call.Terminal, what);
+    }
+}

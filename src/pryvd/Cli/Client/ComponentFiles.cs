@@ -1,0 +1,163 @@
+using System.Security.Cryptography;
+using Pryv.V1;
+using Pryvd.Agent.Images;
+using Pryvd.Cli.Parsing;
+using Pryvd.Specs;
+using Pryvd.Specs.Compose;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Local component files, with the artifacts and templates that they refer to.</summary>
+/// <param name="Uploads">The path of each artifact, keyed by its SHA-256 hash in hex.</param>
+internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadOnlyDictionary<string, string> Uploads)
+{
+    /// <summary>Secrets to store together with the components. Only compose files have any.</summary>
+    public ProjectSecrets Secrets { get; init; } = ProjectSecrets.None;
+
+    public static readonly ComponentFiles None = new([], new Dictionary<string, string>());
+
+    private const int MaxBytes = 512 * 1024;
+
+    // Placeholder for an image that has not been resolved yet.
+    private static readonly ArtifactContent _placeholderImage = new() { Sha256 = new string('0', 64), ImageId = $"sha256:{new string('0', 64)}" };
+
+    // A registry may be slow.
+    private static readonly TimeSpan _imageTimeout = TimeSpan.FromMinutes(15);
+
+    /// <param name="paths">The files in order; "-" is standard input. All compose files among them form one project, with the
+    /// first as its main file.</param>
+    /// <param name="isPulled">Whether to check the registries for newer images.</param>
+    /// <exception cref="CliException">A file cannot be read. Errors in the content are reported by the daemon.</exception>
+    public static async Task<ComponentFiles> Read(Call call, IEnumerable<string> paths, bool isPulled = false)
+    {
+        var sources = new List<(string Path, string Yaml)>();
+        foreach (var path in paths)
+        {
+            sources.Add((path, await Text(call, path)));
+        }
+
+        if (sources.Where(file => ComposeFile.IsComposeFile(file.Yaml)).ToList() is not [var first, .. var others] composed)
+        {
+            return await FromTexts(call, sources, isPulled);
+        }
+
+        var (project, secrets) = await ProjectFile.ImportedAsync(call, first.Path, first.Yaml, running: null, [.. others.Select(file => file.Path)]);
+        return await FromTexts(call, [.. sources.Except(composed), ($"{first.Path} as a component", project.Yaml)], isPulled) with { Secrets = secrets };
+    }
+
+    /// <param name="sources">Each file's content and path. Artifacts and templates are resolved relative to the path.</param>
+    /// <param name="isPulled">Whether to check the registries for newer images.</param>
+    public static async Task<ComponentFiles> FromTexts(Call call, IEnumerable<(string Path, string Yaml)> sources, bool isPulled = false)
+    {
+        var files = new List<ComponentFile>();
+        var images = new List<(ComponentFile File, string Image)>();
+        var uploads = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (path, yaml) in sources)
+        {
+            var file = new ComponentFile { Name = path, Yaml = yaml };
+            foreach (var content in SpecFiles.Contents(file.Yaml))
+            {
+                if (content.IsFile)
+                {
+                    await Add(file, ResolvePath(path, content.Name), content, uploads, call.Stop);
+                }
+                else if (content.Sha256.Length == 0)
+                {
+                    images.Add((file, content.Name));
+                }
+            }
+
+            foreach (var template in SpecFiles.TemplatePaths(file.Yaml).Where(template => Path.Exists(ResolvePath(path, template))))
+            {
+                // Normalize line endings, so that the template does not depend on the platform that saved it.
+                var text = await BoundedText.FromFile(ResolvePath(path, template), MaxBytes, call.Stop);
+                file.Templates[template] = text.ReplaceLineEndings("\n");
+            }
+
+            files.Add(file);
+        }
+
+        await ResolveImages(call, files, images, isPulled);
+        return new ComponentFiles(files, uploads);
+    }
+
+    /// <summary>
+    /// Resolves each image name once, so that all nodes run the same image. This can take minutes, so the files are validated
+    /// first.
+    /// </summary>
+    private static async Task ResolveImages(Call call, List<ComponentFile> files, List<(ComponentFile File, string Image)> images, bool isPulled)
+    {
+        if (images.Count == 0)
+        {
+            return;
+        }
+
+        images.ForEach(named => named.File.Artifacts[named.Image] = _placeholderImage);
+        var request = new PlanComponentsRequest { Files = { files } };
+        await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
+        foreach (var (file, image) in images)
+        {
+            var found = file.Artifacts[image] = await call.Once(options => call.Daemon.Artifacts.TakeImageAsync(new TakeImageRequest { Name = image, Pull = isPulled }, options), _imageTimeout);
+            if (isPulled)
+            {
+                Report.Note(call.Terminal, About(image, found));
+            }
+        }
+    }
+
+    private static string About(string image, ArtifactContent found)
+    {
+        var change = found.PresentId switch
+        {
+            "" => "is new to the cluster",
+            var id when id == found.ImageId => "has not changed",
+            var id => $"has changed: {Short(id)} -> {Short(found.ImageId)}",
+        };
+        return found.Kept == "" ? $"{image} {change}." : $"{image} {change}; this node's image is used, because {found.Kept}";
+    }
+
+    /// <summary>Shortens an image id as container engines do.</summary>
+    private static string Short(string id) => id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..] is { Length: > 12 } text ? text[..12] : id;
+
+    private static Task<string> Text(Call call, string path) => path == "-"
+        ? BoundedText.FromStream(call.Terminal.In, "standard input", MaxBytes, call.Stop)
+        : BoundedText.FromFile(path, MaxBytes, call.Stop);
+
+    private static string ResolvePath(string path, string artifact) =>
+        Path.GetFullPath(artifact, path == "-" ? Directory.GetCurrentDirectory() : Path.GetDirectoryName(Path.GetFullPath(path))!);
+
+    /// <summary>
+    /// Hashes an artifact and schedules its upload. A missing artifact is skipped, and the daemon reports it with its line
+    /// number.
+    /// </summary>
+    private static async Task Add(ComponentFile file, string path, ContentReference named, Dictionary<string, string> uploads, CancellationToken stop)
+    {
+        BoundedText.RequireFile(path);
+        if (!File.Exists(path))
+        {
+            return;
+        }
+
+        try
+        {
+            await using var content = File.OpenRead(path);
+            var sha256 = Convert.ToHexStringLower(await SHA256.HashDataAsync(content, stop));
+            file.Artifacts[named.Name] = new ArtifactContent
+            {
+                Sha256 = sha256,
+                Size = content.Length,
+                ImageId = named.IsImage ? ImageArchive.IdOf(path) : "",
+                StopSignal = named.IsImage ? ImageArchive.StopSignalOf(path) : "",
+            };
+            uploads[sha256] = path;
+        }
+        catch (InvalidDataException e)
+        {
+            throw CliException.Failed(e.Message);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw CliException.Failed($"The artifact {path} cannot be read: {e.Message}");
+        }
+    }
+}

@@ -1,0 +1,125 @@
+using System.Net.Sockets;
+using Grpc.Net.Client;
+using Pryv.Internal.V1;
+using Pryv.V1;
+using Pryvd.Cli.Contexts;
+using Pryvd.Rpc;
+using RaftApi = Pryv.V1.Raft;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>The connection to a daemon.</summary>
+internal sealed class Connection : IDisposable
+{
+    // Enough for a page of a thousand large variables. The daemon applies its own limits to replies.
+    private const int MaxReplyBytes = 64 * 1024 * 1024;
+
+    // The size of sun_path in struct sockaddr_un, without the terminating zero.
+    private const int MaxSocketPath = 107;
+
+    private readonly GrpcChannel _channel;
+    private readonly SshTunnel? _tunnel;
+    private readonly SshPipe? _pipe;
+
+    public Connection(string socket)
+        : this(socket, cancel => GrpcTransport.OpenAsync(socket, cancel), GrpcTransport.UnixSocket(socket))
+    {
+    }
+
+    private Connection(string socket, Func<CancellationToken, ValueTask<Stream>> open, SocketsHttpHandler calls)
+    {
+        if (System.Text.Encoding.UTF8.GetByteCount(socket) is 0 or > MaxSocketPath || socket.Contains('\0'))
+        {
+            throw CliException.Usage($"The path of the socket must have 1 to {MaxSocketPath} bytes.", "give a shorter one with --socket");
+        }
+
+        (Socket, OpenAsync) = (socket, open);
+        var options = new GrpcChannelOptions
+        {
+            HttpHandler = calls,
+            DisposeHttpClient = true,
+            MaxReceiveMessageSize = MaxReplyBytes,
+        };
+        _channel = GrpcChannel.ForAddress("http://localhost", options);
+    }
+
+    /// <summary>Connects to a remote daemon through a socket that ssh forwards.</summary>
+    public Connection(SshTunnel tunnel, string host)
+        : this(tunnel.Socket) => (_tunnel, Host) = (tunnel, host);
+
+    /// <summary>Connects to a remote daemon on platforms where ssh cannot forward a socket.</summary>
+    public Connection(SshPipe pipe, string host)
+        : this(pipe.Socket, pipe.OpenAsync, GrpcTransport.Over(pipe.OpenAsync)) => (_pipe, Host) = (pipe, host);
+
+    /// <summary>The daemon's socket, or the local socket that is forwarded to it.</summary>
+    public string Socket { get; }
+
+    /// <summary>Opens an additional raw connection to the daemon.</summary>
+    public Func<CancellationToken, ValueTask<Stream>> OpenAsync { get; }
+
+    /// <summary>The daemon's host, or null for the local machine.</summary>
+    public string? Host { get; }
+
+    /// <summary>Whether the ssh process of the tunnel has exited.</summary>
+    public bool IsTunnelClosed => _tunnel?.HasExited ?? false;
+
+    public Cluster.ClusterClient Cluster => new(_channel);
+
+    public Tokens.TokensClient Tokens => new(_channel);
+
+    public Receivers.ReceiversClient Receivers => new(_channel);
+
+    public Nodes.NodesClient Nodes => new(_channel);
+
+    public Vars.VarsClient Vars => new(_channel);
+
+    public Events.EventsClient Events => new(_channel);
+
+    public RaftApi.RaftClient Raft => new(_channel);
+
+    public Snapshots.SnapshotsClient Snapshots => new(_channel);
+
+    public Components.ComponentsClient Components => new(_channel);
+
+    public Artifacts.ArtifactsClient Artifacts => new(_channel);
+
+    public Logs.LogsClient Logs => new(_channel);
+
+    public Programs.ProgramsClient Exec => new(_channel);
+
+    public Pryv.V1.Jobs.JobsClient Jobs => new(_channel);
+
+    public Backups.BackupsClient Backups => new(_channel);
+
+    public DataCopies.DataCopiesClient Data => new(_channel);
+
+    public Routes.RoutesClient Routes => new(_channel);
+
+    public Figures.FiguresClient Metrics => new(_channel);
+
+    public ProgramStreams.ProgramStreamsClient Streams => new(_channel);
+
+    public Users.UsersClient Users => new(_channel);
+
+    /// <summary>Tries to connect to the socket. Returns the error, or null on success.</summary>
+    public SocketError? Probe()
+    {
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            socket.Connect(new UnixDomainSocketEndPoint(Socket));
+            return null;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode;
+        }
+    }
+
+    public void Dispose()
+    {
+        _channel.Dispose();
+        _tunnel?.Dispose();
+        _pipe?.Dispose();
+    }
+}

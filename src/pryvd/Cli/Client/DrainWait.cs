@@ -1,0 +1,80 @@
+using Pryv.V1;
+using Pryvd.Cli.Parsing;
+using Pryvd.Cli.Formatting;
+using Pryvd.Hosting;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>
+/// Waits until all movable instances have left a node and are healthy on their new nodes, and shows the progress of each.
+/// </summary>
+/// <param name="node">Name or id of the node.</param>
+/// <param name="before">The node's instances when the drain was requested.</param>
+/// <param name="job">Id of the drain job, or 0 for none.</param>
+/// <param name="jobEnded">Completes when that job ends. Only the job knows which instances must leave.</param>
+internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> before, long job, Task jobEnded)
+{
+    /// <summary>The home policy of instances that stay on their node.</summary>
+    private const string Stays = "wait";
+
+    /// <summary>Instances that remain after this time may be blocked, so the reason is shown.</summary>
+    private static readonly TimeSpan ExplainInterval = TimeSpan.FromSeconds(3);
+
+    /// <summary>Extra wait after the job ends, because instance updates arrive on a different stream than job updates.</summary>
+    private static readonly TimeSpan SettleDelay = TimeSpan.FromSeconds(1);
+
+    private readonly InstanceLines _lines = new(call);
+    private readonly WaitExplainer _explainer = new(call);
+
+    /// <summary>Ids of all instances that were seen on the node during the wait.</summary>
+    private readonly HashSet<string> _everOnNode = [.. before.Select(instance => instance.Id)];
+    private readonly HashSet<string> _everMoved = new(StringComparer.Ordinal);
+    private List<Instance> _onNode = [];
+    private List<Instance> _moved = [];
+    private Deadline? _settleDeadline;
+
+    /// <summary>One line for each instance that has moved but is not healthy yet.</summary>
+    public IEnumerable<string> Unhealthy => _moved.Where(IsUnhealthy).Select(ComponentFormatter.Line);
+
+    /// <returns>The instances that stay on the node.</returns>
+    /// <exception cref="CliException">The wait timed out; the message names the remaining instances.</exception>
+    public async Task<IReadOnlyList<string>> Run()
+    {
+        var name = (await call.Read(options => call.Daemon.Nodes.GetNodeAsync(new GetNodeRequest { Node = node, Mode = new ReadMode() }, options))).Node.Name;
+        var (deadline, nextExplanation) = (Deadline.In(call.LongTimeout), Deadline.In(ExplainInterval));
+        await new ComponentFollow(call).Until(async now =>
+        {
+            Update(name, now.Values.SelectMany(component => component.Instances).ToLookup(instance => instance.Node == name));
+            _settleDeadline = job > 0 && jobEnded.IsCompletedSuccessfully ? _settleDeadline ?? Deadline.In(SettleDelay) : null;
+            var leaving = _onNode.Where(instance => instance.Home != Stays && _settleDeadline is not { IsExpired: true }).Select(instance => instance.Id).ToList();
+            if (deadline.IsExpired || (leaving.Count == 0 && _moved.TrueForAll(instance => !IsUnhealthy(instance) || instance.Node == "" || ComponentFormatter.NeedsOperator(instance))))
+            {
+                return leaving.Count == 0 ? true : throw TimedOut(leaving);
+            }
+
+            if (nextExplanation.IsExpired)
+            {
+                await _explainer.Print(leaving, $"is still on {name}", _lines.Leave);
+                nextExplanation = Deadline.In(ExplainInterval);
+            }
+
+            return false;
+        });
+        return [.. _onNode.Select(instance => instance.Id)];
+    }
+
+    private void Update(string name, ILookup<bool, Instance> isOnNode)
+    {
+        _onNode = [.. isOnNode[true]];
+        _everOnNode.UnionWith(_onNode.Select(instance => instance.Id));
+        _moved = [.. isOnNode[false].Where(instance => _everOnNode.Contains(instance.Id))];
+        _everMoved.UnionWith(_moved.Select(instance => instance.Id));
+        _lines.Show([.. _moved, .. _onNode.Where(instance => _everMoved.Contains(instance.Id))]);
+    }
+
+    private static bool IsUnhealthy(Instance instance) => instance.Wanted && instance.Missing != "";
+
+    private CliException TimedOut(List<string> leaving) => CliException.Failed(
+        $"The node is being drained, but after {DurationText.Format(call.LongTimeout)} it still has {string.Join(", ", leaving.Take(10))}.",
+        $"the drain continues; 'pryvd component explain {leaving[0]}' says what it waits for, {(job > 0 ? $"'pryvd job watch {job}' keeps waiting, 'pryvd job cancel {job}' cancels it" : "--timeout waits longer, --detach does not wait")}");
+}

@@ -1,0 +1,185 @@
+using System.Text.Json.Nodes;
+using Pryv.V1;
+using Pryvd.Cli.Parsing;
+using Pryvd.Cli.Formatting;
+using Pryvd.Hosting;
+using Pryvd.Model;
+using UpdatePolicy = Pryvd.Model.Components.UpdatePolicy;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Waits until all instances of the applied components are up to date and healthy, and shows the progress.</summary>
+internal sealed class HealthyWait(Call call)
+{
+    /// <summary>Delay before telling the user why the command is still waiting.</summary>
+    private static readonly TimeSpan NoticeDelay = TimeSpan.FromSeconds(3);
+
+    /// <summary>A halted update counts as failed only after it has stayed halted for this long.</summary>
+    private static readonly TimeSpan HaltGracePeriod = TimeSpan.FromSeconds(5);
+
+    /// <summary>Whether the caller removes the component after a failure or Ctrl-C.</summary>
+    public bool RollsBackOnFailure { get; init; }
+
+    /// <summary>
+    /// How long all instances must stay healthy. A node detects some failures only shortly after it gets a new version.
+    /// </summary>
+    public TimeSpan MinHealthyTime { get; init; }
+
+    /// <summary>
+    /// Newly created components. The cluster does not verify that a first version stays healthy, so this class does.
+    /// </summary>
+    public IReadOnlySet<string> New { get; init; } = new HashSet<string>();
+
+    private readonly InstanceLines _lines = new(call);
+    private readonly BlockedInstances _blocked = new(call);
+    private readonly StuckInstances _stuck = new(call.Terminal.Clock);
+    private readonly HashSet<string> _reported = new(StringComparer.Ordinal);
+    private Deadline _deadline = Deadline.In(call.LongTimeout);
+    private int _fewestMissing = int.MaxValue;
+    private Deadline? _halted;
+    private Deadline? _healthyDeadline;
+    private Deadline? _confirmNoticeDeadline;
+
+    /// <summary>Advice for each component whose update waits for the operator.</summary>
+    public SortedDictionary<string, string> AwaitingOperator { get; } = new(StringComparer.Ordinal);
+
+    /// <param name="versions">The expected version of each component, or 0 for any.</param>
+    /// <returns>The final state of the components.</returns>
+    /// <exception cref="CliException">The wait timed out, the update halted or failed, or a newer version replaced it; the
+    /// message names what is missing.</exception>
+    public async Task<IReadOnlyList<Component>> Run(IReadOnlyDictionary<string, long> versions)
+    {
+        if (versions.Count == 0)
+        {
+            return [];
+        }
+
+        var (found, first) = (new List<Component>(), versions.Keys.First());
+        var follow = new ComponentFollow(call, [.. versions.Keys]) { InterruptHint = RollsBackOnFailure ? null : $"'pryvd component show {first}' shows the progress, 'pryvd component pause {first}' pauses the update" };
+        await follow.Until(now =>
+        {
+            found = [.. versions.Select(requested => Find(now, requested.Key, requested.Value))];
+            return IsOver([.. found.Where(ShouldRun)]);
+        });
+        return found;
+    }
+
+    private static Component Find(IReadOnlyDictionary<string, Component> now, string name, long version)
+    {
+        if (now.GetValueOrDefault(name) is not { } found)
+        {
+            throw new CliException(ExitCode.NotFound, $"Component {name} was deleted before all of it was healthy.");
+        }
+
+        if (version == 0 || found.Version == version)
+        {
+            return found;
+        }
+
+        if (found.Update is { Failed: > 0 } update && update.Failed == version)
+        {
+            throw CliException.Failed(
+                $"Version {version} of {name} failed and was rolled back automatically: {Sentence.WithPeriod(update.Reason)} Instances that did not have it yet were not touched.",
+                $"'pryvd component history {name}' shows the versions, 'pryvd logs {name}' the output of the instances; then apply a corrected file");
+        }
+
+        throw new CliException(
+            ExitCode.Conflict, $"Version {version} of {name} was replaced by version {found.Version} before all of it was healthy.", $"'pryvd component show {name}' shows what runs now");
+    }
+
+    private bool ShouldRun(Component component)
+    {
+        if (component.Stopped && _reported.Add(component.Name))
+        {
+            Report.Note(call.Terminal, $"component {component.Name} is stopped, so none of it runs; 'pryvd component start {component.Name}' starts it.");
+        }
+
+        return !component.Stopped;
+    }
+
+    private async Task<bool> IsOver(List<Component> components)
+    {
+        _lines.Show(components.SelectMany(component => component.Instances));
+        var isUpdating = IsUpdating(components);
+        var missing = components.Where(component => !AwaitingOperator.ContainsKey(component.Name)).SelectMany(component => component.Instances).Where(instance => instance.Missing != "").ToList();
+        ThrowIfStuck(missing);
+        _healthyDeadline = isUpdating || missing.Count > 0 ? null : _healthyDeadline ?? Deadline.In(components.Select(MinHealthyTimeOf).Append(MinHealthyTime).Max());
+        if (_healthyDeadline is { IsExpired: true })
+        {
+            return true;
+        }
+
+        ExtendDeadline(missing.Count);
+        await (_deadline.IsExpired ? throw TimedOut(components, missing) : _blocked.Poll(components, _lines.Leave));
+        ReportConfirming(missing.Count == 0);
+        return false;
+    }
+
+    /// <summary>
+    /// Restarts the default timeout whenever another instance becomes ready, because a rolling update of many instances takes
+    /// long. An explicit timeout is not extended.
+    /// </summary>
+    private void ExtendDeadline(int missing)
+    {
+        if (missing < _fewestMissing)
+        {
+            (_fewestMissing, _deadline) = (missing, call.Timeout is null ? Deadline.In(Call.DefaultLongTimeout) : _deadline);
+        }
+    }
+
+    private TimeSpan MinHealthyTimeOf(Component component) => New.Contains(component.Name) && component.Instances.Any(instance => instance.State == "healthy")
+        ? TimeSpan.FromMilliseconds((int?)JsonNode.Parse(component.SpecJson)?["update"]?["healthy_for_ms"] ?? UpdatePolicy.Default.HealthyForMs)
+        : TimeSpan.Zero;
+
+    /// <summary>Returns whether an update is still in progress.</summary>
+    private bool IsUpdating(List<Component> components)
+    {
+        var updates = components.Where(component => component.Update is not null).ToLookup(component => component.Update.State);
+        if (updates["paused"].FirstOrDefault() is { } paused)
+        {
+            throw CliException.Failed($"The change is made, but updates of {paused.Name} are paused: {Sentence.WithPeriod(paused.Update.Detail)}");
+        }
+
+        AwaitingOperator.Clear();
+        updates["waiting"].ToList().ForEach(component => AwaitingOperator[component.Name] = component.Update.Detail);
+        var halted = updates["halted"].FirstOrDefault()?.Update.Detail;
+        _halted = halted is null ? null : _halted ?? Deadline.In(HaltGracePeriod);
+        return _halted is { IsExpired: true }
+            ? throw CliException.Failed(
+                $"The change is made, but its update is halted: {Sentence.WithPeriod(halted!)} The other instances keep running unchanged.",
+                $"'pryvd component explain {halted!.Split(' ')[0]}' says why and shows its last output; then apply a corrected file")
+            : halted is not null || updates["updating"].Concat(updates["rolling_back"]).Any();
+    }
+
+    /// <summary>Tells the user that all instances are healthy and that the command is waiting to confirm this.</summary>
+    private void ReportConfirming(bool isConfirming)
+    {
+        _confirmNoticeDeadline = isConfirming ? _confirmNoticeDeadline ?? Deadline.In(NoticeDelay) : null;
+        if (_confirmNoticeDeadline is { IsExpired: true } && _reported.Add(""))
+        {
+            _lines.Leave();
+            Report.Note(call.Terminal, "all instances are healthy; waiting to confirm that they stay healthy.");
+        }
+    }
+
+    /// <summary>Throws if all remaining instances have been blocked for a while and need an operator.</summary>
+    private void ThrowIfStuck(List<Instance> missing)
+    {
+        _stuck.Update(missing);
+        if (missing.Count > 0 && missing.TrueForAll(instance => _stuck.Has(instance) || _blocked.Why(instance) is not null))
+        {
+            throw missing.Find(instance => _blocked.Why(instance) is not null) is { } blocked ? CliException.Failed(
+                $"{ErrorPrefix}some instances do not become healthy: {Names(missing)}.", $"the cluster continues as soon as it can; 'pryvd component explain {blocked.Id}' shows every node") : CliException.Failed(
+                $"{ErrorPrefix}some instances do not become healthy: {Names(missing)}.",
+                $"'pryvd component explain {missing[0].Id}' says why and shows its last output; {(missing.Exists(instance => instance.State == ComponentFormatter.GaveUp) ? "'pryvd component restart' lets it try again" : "the cluster keeps retrying")}");
+        }
+    }
+
+    private string ErrorPrefix => RollsBackOnFailure ? "The change failed: " : "The change is made, but ";
+
+    private CliException TimedOut(List<Component> components, List<Instance> missing) => CliException.Failed(
+        $"{ErrorPrefix}{(call.Timeout is { } timeout ? $"after {DurationText.Format(timeout)}" : $"there was no progress for {DurationText.Format(Call.DefaultLongTimeout)}, and")} not all instances are healthy: {(missing.Count > 0 ? Names(missing) : $"the update of {components[0].Name} has not finished")}.",
+        $"the cluster keeps trying; 'pryvd component explain {(missing.Count > 0 ? missing[0].Id : $"{components[0].Name}/0")}' says what it waits for, --timeout waits longer, --detach does not wait");
+
+    private string Names(List<Instance> missing) => string.Join("; ", missing.Take(10).Select(instance => $"{ComponentFormatter.Missing(instance)}{(_blocked.Why(instance) is { } why ? $": {why}" : "")}"));
+}

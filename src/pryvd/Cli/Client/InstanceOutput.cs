@@ -1,0 +1,231 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Cli.Formatting;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>
+/// Prints the output of one instance, or of all instances of a component with the instance's name before each line.
+/// </summary>
+/// <param name="request">Names an instance or a component.</param>
+/// <param name="hasTimes">Whether each line begins with its timestamp.</param>
+/// <param name="maxAge">Skips lines older than this; null for no limit.</param>
+internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool hasTimes, TimeSpan? maxAge)
+{
+    /// <summary>The stream name of the lines that pryvd itself inserts into the output.</summary>
+    public const string OwnStream = "pryvd";
+
+    /// <summary>Restricts the output of a component to this part. Empty for all parts.</summary>
+    public string Part { get; init; } = "";
+
+    /// <summary>Skips lines after this time.</summary>
+    public long UntilMs { get; init; } = long.MaxValue;
+
+    private readonly long _sinceMs = maxAge is { } age ? (call.Terminal.Clock.GetUtcNow() - age).ToUnixTimeMilliseconds() : 0;
+    private readonly Lock _printLock = new();
+    private bool _isPartial;
+
+    /// <summary>Prints an instance's output, merging all its parts unless one is named.</summary>
+    public async Task PrintInstance()
+    {
+        var sources = await SourcesAsync();
+        if (sources.Count <= 1)
+        {
+            await PrintSource(request.Instance, isOneOfMany: false);
+        }
+        else if (request.Follow)
+        {
+            await Task.WhenAll(sources.Select(source => PrintSource(source, isOneOfMany: true)));
+        }
+        else
+        {
+            await MergeByTime([.. sources.Select(source => new OutputLines(call, new ReadLogsRequest(request) { Instance = source }))]);
+            RequireComplete();
+        }
+    }
+
+    private async Task<IReadOnlyList<string>> SourcesAsync()
+    {
+        if (!InstanceId.TryParse(request.Instance, out var instance))
+        {
+            return [];
+        }
+
+        try
+        {
+            var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = instance.Component }, options));
+            return reply.Component?.Instances.FirstOrDefault(item => item.Id == request.Instance) is { } found ? SourcesOf(found) : [];
+        }
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
+        {
+            // The following attempt to read the output reports the error.
+            return [];
+        }
+    }
+
+    /// <summary>Returns the output sources of an instance: its parts, or the instance itself.</summary>
+    private IReadOnlyList<string> SourcesOf(Instance instance) =>
+        instance.Parts.Count == 0 && Part.Length == 0 ? [instance.Id] : [.. instance.Parts.Where(part => Part.Length == 0 || part == Part).Select(part => $"{instance.Id}/{part}")];
+
+    /// <summary>
+    /// Prints the stored output of all instances in time order. In follow mode, prints lines as they arrive, including those of
+    /// new instances.
+    /// </summary>
+    public async Task PrintComponent()
+    {
+        var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = request.Instance }, options));
+        if (Part.Length > 0 && !reply.Component.Instances.Any(instance => instance.Parts.Contains(Part)) && reply.Component.Instances.Count > 0)
+        {
+            var parts = reply.Component.Instances[0].Parts;
+            throw new CliException(ExitCode.NotFound, $"{request.Instance} has no part {Visible.Sanitize(Part)}{(parts.Count > 0 ? $"; it has {string.Join(", ", parts)}" : "")}.");
+        }
+
+        if (request.Follow)
+        {
+            await Follow();
+            return;
+        }
+
+        await MergeByTime([.. reply.Component.Instances.SelectMany(SourcesOf).Select(source => new OutputLines(call, new ReadLogsRequest(request) { Instance = source }))]);
+        if (reply.Component.Instances.Count == 0)
+        {
+            Report.Note(call.Terminal, $"component {request.Instance} has no instances.");
+        }
+
+        RequireComplete();
+    }
+
+    private void RequireComplete()
+    {
+        if (_isPartial)
+        {
+            throw CliException.Failed($"The output of {request.Instance} is incomplete.");
+        }
+    }
+
+    private async Task MergeByTime(IReadOnlyList<OutputLines> instances)
+    {
+        var next = new PriorityQueue<int, (long TimeMs, int Instance)>();
+        try
+        {
+            for (var i = 0; i < instances.Count; i++)
+            {
+                await Advance(i, 0);
+            }
+
+            while (next.TryDequeue(out var first, out var at))
+            {
+                Print(instances[first].Request, [instances[first].Current], isOneOfMany: true);
+                await Advance(first, at.TimeMs);
+            }
+        }
+        finally
+        {
+            instances.ToList().ForEach(lines => lines.Dispose());
+        }
+
+        // A line without a timestamp stays directly after the previous line.
+        async Task Advance(int instance, long before)
+        {
+            try
+            {
+                if (await instances[instance].NextAsync())
+                {
+                    next.Enqueue(instance, (Math.Max(before, instances[instance].Current.TimeMs), instance));
+                }
+            }
+            catch (RpcException failure) when (!call.Stop.IsCancellationRequested)
+            {
+                ReportMissing(failure);
+            }
+        }
+    }
+
+    /// <summary>Reports that one source is unavailable. The other sources continue.</summary>
+    private void ReportMissing(RpcException failure)
+    {
+        _isPartial = true;
+        Report.Note(call.Terminal, failure.Status.Detail);
+    }
+
+    private async Task Follow()
+    {
+        var followed = new Dictionary<string, Task>(StringComparer.Ordinal);
+        var failed = new TaskCompletionSource();
+        var watch = new Watch(call).Follow(
+            (_, options) => call.Daemon.Components.WatchInstances(new WatchInstancesRequest { Component = request.Instance }, options),
+            "",
+            _ => "",
+            change =>
+            {
+                foreach (var id in change is { Instance: { } instance, Removed: false } ? SourcesOf(instance).Where(id => !followed.TryGetValue(id, out var running) || running.IsCompleted) : [])
+                {
+                    followed[id] = FollowAsync(id);
+                }
+            });
+        await await Task.WhenAny(watch, failed.Task);
+        await Task.WhenAll(followed.Values);
+
+        // A failure in one task, such as a closed output pipe, ends the whole command.
+        async Task FollowAsync(string id)
+        {
+            try
+            {
+                await PrintSource(id, isOneOfMany: true);
+            }
+            catch (Exception e)
+            {
+                failed.TrySetException(e);
+            }
+        }
+    }
+
+    private async Task PrintSource(string instance, bool isOneOfMany)
+    {
+        var one = new ReadLogsRequest(request) { Instance = instance };
+        try
+        {
+            await (request.Follow ? Follow(one, isOneOfMany) : Read(one, isOneOfMany));
+        }
+        catch (RpcException failure) when (isOneOfMany && !call.Stop.IsCancellationRequested)
+        {
+            ReportMissing(failure);
+        }
+    }
+
+    private async Task Read(ReadLogsRequest one, bool isOneOfMany)
+    {
+        using var stream = call.Daemon.Logs.ReadLogs(one, call.StreamOptions(call.Timeout));
+        while (await stream.ResponseStream.MoveNext(call.Stop))
+        {
+            Print(one, stream.ResponseStream.Current.Lines, isOneOfMany);
+        }
+    }
+
+    private Task Follow(ReadLogsRequest one, bool isOneOfMany) => new Watch(call, isQuiet: isOneOfMany).Follow(
+        (after, options) => call.Daemon.Logs.ReadLogs(new ReadLogsRequest(one) { After = after }, options), "", lines => lines.Position, lines => Print(one, lines.Lines, isOneOfMany));
+
+    private void Print(ReadLogsRequest one, IEnumerable<LogLine> lines, bool isOneOfMany)
+    {
+        lock (_printLock)
+        {
+            call.Output.Batch(() =>
+            {
+                foreach (var line in lines.Where(line => line.TimeMs == 0 || (line.TimeMs >= _sinceMs && line.TimeMs <= UntilMs)))
+                {
+                    Print(one.Instance, line, isOneOfMany);
+                }
+            });
+        }
+    }
+
+    private void Print(string instance, LogLine line, bool isOneOfMany)
+    {
+        JsonObject Document() => new() { ["time"] = Times.Rfc3339(line.TimeMs), ["stream"] = line.Stream, ["text"] = line.Text.ToStringUtf8(), ["instance"] = instance };
+        var head = $"{(hasTimes ? $"{Times.Rfc3339(line.TimeMs) ?? "-"}  " : "")}{(isOneOfMany ? $"{instance}  " : "")}";
+        call.Output.Line(Document, head, line.Stream == OwnStream ? Encoding.UTF8.GetBytes($"[{OwnStream}: {line.Text.ToStringUtf8()}]") : line.Text.Span);
+    }
+}

@@ -1,0 +1,17 @@
+using Pryv.V1;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Lists the instances on a node. Uses stale reads, so it works without a leader.</summary>
+internal static class InstancesOn
+{
+    /// <param name="node">Name or id of the node.</param>
+    /// <exception cref="Grpc.Core.RpcException">The state cannot be read.</exception>
+    public static async Task<IReadOnlyList<Instance>> Node(Call call, string node)
+    {
+        var known = await call.Once(options => call.Daemon.Nodes.GetNodeAsync(new GetNodeRequest { Node = node, Mode = new ReadMode { Stale = true } }, options));
+        var name = known.Node?.Name ?? node;
+        var components = await Pages.All(call, new ListComponentsRequest { Mode = new ReadMode { Stale = true } });
+        return [.. components.Components.SelectMany(component => component.Instances).Where(instance => instance.Node == name)];
+    }
+}

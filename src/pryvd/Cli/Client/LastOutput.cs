@@ -1,0 +1,107 @@
+using Google.Protobuf;
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Cli.Formatting;
+using Pryvd.Guard.Output;
+using Pryvd.Model;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>
+/// Shows the last output of an unhealthy instance, because an exit code alone explains little. Not shown in JSON mode; scripts
+/// should read the logs.
+/// </summary>
+internal static class LastOutput
+{
+    private const string Starting = "starting";
+    private const int MaxLines = 20;
+    private const int MaxLineLength = 500;
+    private static readonly ByteString _noOutputNotice = ByteString.CopyFromUtf8($"{InstanceLog.StartsAgain}, and has written nothing since");
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>Prints nothing for an instance that is healthy or has not run.</summary>
+    public static async Task Print(Call call, Instance? instance)
+    {
+        if (instance is not null && (ComponentFormatter.HasExited(instance) || instance.State is Starting or "unhealthy"))
+        {
+            await Show(call, instance);
+        }
+    }
+
+    /// <summary>Prints the output of the instance's last run, however that run ended.</summary>
+    public static async Task Show(Call call, Instance instance)
+    {
+        if (call.Output.IsJson)
+        {
+            return;
+        }
+
+        try
+        {
+            foreach (var source in Sources(instance))
+            {
+                await Print(call, instance, source);
+            }
+        }
+        catch (RpcException failure) when (!call.Stop.IsCancellationRequested)
+        {
+            var why = failure.StatusCode == StatusCode.DeadlineExceeded ? $"node {instance.Node} did not answer in time" : failure.Status.Detail;
+            Report.Note(call.Terminal, $"the last output of {instance.Id} cannot be shown: {why}");
+        }
+    }
+
+    /// <summary>
+    /// Returns the sources to show: only the unhealthy parts, whose names start the clauses of the instance's detail.
+    /// </summary>
+    private static IEnumerable<string> Sources(Instance instance)
+    {
+        var unhealthy = instance.Parts.Where(part => instance.Detail.Split("; ").Any(clause => clause.StartsWith($"{part}: ", StringComparison.Ordinal) || clause.StartsWith($"{part} is ", StringComparison.Ordinal))).ToList();
+        return instance.Parts.Count == 0 ? [instance.Id] : (unhealthy.Count > 0 ? unhealthy : [.. instance.Parts]).Select(part => $"{instance.Id}/{part}");
+    }
+
+    private static async Task Print(Call call, Instance instance, string source)
+    {
+        var lines = await Read(call, instance, source);
+
+        // Skip parts that have written nothing.
+        if (lines.Count > 0 && (instance.Parts.Count == 0 || !lines.TrueForAll(line => line.StartsWith($"[{InstanceOutput.OwnStream}:", StringComparison.Ordinal))))
+        {
+            call.Terminal.Out.WriteLine($"last output of {source}; 'pryvd logs {source}' shows more:");
+            lines.ForEach(line => call.Terminal.Out.WriteLine("  " + Visible.Line(line)));
+        }
+    }
+
+    private static async Task<List<string>> Read(Call call, Instance instance, string source)
+    {
+        var lines = new List<LogLine>();
+        using var stream = call.Daemon.Logs.ReadLogs(new ReadLogsRequest { Instance = source, Tail = MaxLines }, call.StreamOptions(ReadTimeout));
+        while (await stream.ResponseStream.MoveNext(call.Stop))
+        {
+            lines.AddRange(stream.ResponseStream.Current.Lines);
+            lines.RemoveRange(0, Math.Max(0, lines.Count - MaxLines));
+        }
+
+        // An instance that is restarting in a crash loop has not logged the cause yet, so the previous run is included.
+        var current = instance.State == Starting ? lines.FindLastIndex(IsStart) : -1;
+        return [.. (current < 0 ? OfLastRun(lines) : OfLastRun(lines[..current]).Concat(lines[current..])).Select(Text)];
+    }
+
+    /// <summary>
+    /// Returns only the last run's lines, because earlier runs may have failed for other reasons. If the last run wrote nothing,
+    /// the run before it is included.
+    /// </summary>
+    private static IEnumerable<LogLine> OfLastRun(List<LogLine> lines)
+    {
+        var written = lines[..(lines.FindLastIndex(line => !IsStart(line)) + 1)];
+        return written.Skip(written.FindLastIndex(IsStart) + 1).Concat(lines.Skip(written.Count).TakeLast(1).Select(start => new LogLine(start) { Text = _noOutputNotice }));
+    }
+
+    /// <summary>Returns whether a line is only the marker for a process start.</summary>
+    public static bool IsStart(LogLine line) => line.Stream == InstanceOutput.OwnStream && line.Text.ToStringUtf8() == InstanceLog.StartsAgain;
+
+    private static string Text(LogLine line)
+    {
+        var text = Clip.To(line.Text.ToStringUtf8(), MaxLineLength);
+        return line.Stream == InstanceOutput.OwnStream ? $"[{InstanceOutput.OwnStream}: {text}]" : text;
+    }
+}

@@ -1,0 +1,67 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Pryv.V1;
+using Pryvd.Cli.Formatting;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Prints collected log lines: instance output unchanged, and daemon log entries as their message text.</summary>
+internal sealed class LogSearchPrinter(Call call)
+{
+    public async Task RunAsync(FindLogsRequest request)
+    {
+        using var stream = call.Daemon.Logs.FindLogs(request, call.StreamOptions(call.Timeout));
+        var count = 0;
+        while (await stream.ResponseStream.MoveNext(call.Stop))
+        {
+            var found = stream.ResponseStream.Current;
+            foreach (var line in found.Lines)
+            {
+                Print(line);
+            }
+
+            count += found.Lines.Count;
+            found.Notices.ToList().ForEach(notice => Report.Note(call.Terminal, notice));
+            if (found.IsCut)
+            {
+                Report.Note(call.Terminal, "there are older lines; --tail shows more of them, --until goes back in time.");
+            }
+        }
+
+        if (count == 0)
+        {
+            Report.Note(call.Terminal, "nothing was found.");
+        }
+    }
+
+    private void Print(CollectedLine line)
+    {
+        var time = Times.Rfc3339(line.TimeMs);
+        if (line.Category.Length == 0)
+        {
+            var json = new JsonObject { ["time"] = time, ["node"] = line.Node, ["instance"] = line.Instance, ["stream"] = line.Stream, ["text"] = line.Text.ToStringUtf8() };
+            var isOwn = line.Stream == InstanceOutput.OwnStream;
+            call.Output.Line(() => json, $"{time}  {line.Node}  {line.Instance}  ", isOwn ? Encoding.UTF8.GetBytes($"[{line.Stream}: {line.Text.ToStringUtf8()}]") : line.Text.Span);
+            return;
+        }
+
+        var entry = EntryOf(line.Text.ToStringUtf8());
+        var message = entry["message"]?.ToString() ?? "";
+        var document = new JsonObject { ["time"] = time, ["node"] = line.Node, ["category"] = line.Category, ["level"] = entry["level"]?.DeepClone(), ["text"] = message, ["properties"] = entry["properties"]?.DeepClone() };
+        call.Output.Line(() => document, $"{time}  {line.Node}  {line.Category}  ", Encoding.UTF8.GetBytes(message));
+    }
+
+    /// <summary>Parses a daemon log entry. A truncated entry is shown as raw text.</summary>
+    private static JsonObject EntryOf(string text)
+    {
+        try
+        {
+            return JsonNode.Parse(text) as JsonObject ?? new JsonObject { ["message"] = text };
+        }
+        catch (JsonException)
+        {
+            return new JsonObject { ["message"] = text };
+        }
+    }
+}

@@ -1,0 +1,76 @@
+using Pryv.V1;
+using Pryvd.Cli.Parsing;
+using Pryvd.Cli.Formatting;
+using Pryvd.Hosting;
+using Pryvd.Model;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Shows the progress of a rolling restart until all instances have restarted and are healthy.</summary>
+/// <param name="name">The component's name.</param>
+internal sealed class RestartWait(Call call, string name)
+{
+    /// <summary>A failed state counts only after this time, because at first it may belong to the previous run.</summary>
+    private static readonly TimeSpan FailureGracePeriod = TimeSpan.FromSeconds(2);
+
+    /// <summary>The single instance to wait for, or null for all.</summary>
+    public string? Only { get; init; }
+
+    private readonly InstanceLines _lines = new(call);
+    private (Deadline End, string Said) _step;
+    private Deadline? _failureDeadline;
+
+    /// <returns>The final state of the component.</returns>
+    /// <exception cref="CliException">An instance did not become healthy, the restart was paused, or the wait timed
+    /// out.</exception>
+    public async Task<Component> Run()
+    {
+        Component? found = null;
+        _step = (Deadline.In(call.LongTimeout), "");
+        await new ComponentFollow(call, name) { InterruptHint = $"'pryvd component pause {name}' pauses it" }
+            .Until(now => Task.FromResult(IsOver(found = now.GetValueOrDefault(name) ?? throw new CliException(ExitCode.NotFound, $"Component {name} was deleted."))));
+        return found!;
+    }
+
+    private bool IsOver(Component now)
+    {
+        if (now.Stopped)
+        {
+            throw new CliException(ExitCode.Conflict, $"{name} was stopped in the meantime.", $"'pryvd component start {name}' starts it");
+        }
+
+        // For a single instance, progress is shown only on a terminal; otherwise the final line is enough.
+        if (Only is null || call.Terminal.OutIsTerminal)
+        {
+            _lines.Show(now.Instances.Where(IsSelected));
+        }
+
+        var (state, detail) = (now.Update?.State ?? "", now.Update?.Detail ?? "");
+        if (state == "paused")
+        {
+            throw CliException.Failed($"The restart of {name} is paused: {Sentence.WithPeriod(detail)}");
+        }
+
+        var missing = now.Instances.Where(instance => IsSelected(instance) && ComponentFormatter.Runs(instance) && instance.Missing != "").MaxBy(ComponentFormatter.NeedsOperator);
+        var isUnreachable = now.Instances.Any(instance => instance is { State: ComponentFormatter.Unknown, Missing: not "" });
+        if (missing is null && (Only is not null || state is not ("restarting" or "updating" or "halted") || (state == "updating" && isUnreachable)))
+        {
+            return true;
+        }
+
+        // The timeout applies to each instance separately.
+        _step = detail == _step.Said ? _step : (Deadline.In(call.LongTimeout), detail);
+        _failureDeadline = state == "halted" || (missing is { Outdated: false } && ComponentFormatter.NeedsOperator(missing)) ? _failureDeadline ?? Deadline.In(FailureGracePeriod) : null;
+        return !_step.End.IsExpired && _failureDeadline is not { IsExpired: true } ? false : throw Halted(now, missing);
+    }
+
+    private bool IsSelected(Instance instance) => Only is null || instance.Id == Only;
+
+    private CliException Halted(Component now, Instance? missing)
+    {
+        var what = missing is null ? now.Update?.Detail ?? "its state is unknown" : ComponentFormatter.Missing(missing);
+        return CliException.Failed(
+            $"The restart of {name} is halted, because {(_step.End.IsExpired ? $"after {DurationText.Format(call.LongTimeout)} " : "")}{what}.{(now.Update is { State: "restarting" } update ? $" {Sentence.WithPeriod(update.Detail)}" : "")}",
+            $"'pryvd component explain {what.Split(' ')[0]}' says why; the others restart when it is healthy, and 'pryvd component pause {name}' pauses the restart");
+    }
+}

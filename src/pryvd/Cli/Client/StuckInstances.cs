@@ -1,0 +1,36 @@
+using Pryv.V1;
+using Pryvd.Cli.Formatting;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>
+/// Tracks instances that have needed an operator for a while, so that a command does not wait minutes on a crash loop.
+/// </summary>
+internal sealed class StuckInstances(TimeProvider clock)
+{
+    private const string TemplateRefused = "template_refused";
+
+    /// <summary>Allows for a dependency that was applied at the same time and is slow to start.</summary>
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(20);
+
+    /// <summary>
+    /// For failures that no dependency can fix. The delay is needed only because the status may belong to the previous run.
+    /// </summary>
+    private static readonly TimeSpan ShortGracePeriod = TimeSpan.FromSeconds(3);
+
+    private readonly Dictionary<string, long> _since = new(StringComparer.Ordinal);
+
+    /// <param name="missing">All unhealthy instances. An instance that is starting between two crashes still counts as
+    /// unhealthy.</param>
+    public void Update(List<Instance> missing)
+    {
+        _since.Keys.Except(missing.Where(instance => !instance.Outdated).Select(instance => instance.Id)).ToList().ForEach(id => _since.Remove(id));
+        foreach (var instance in missing.Where(instance => !instance.Outdated && (ComponentFormatter.NeedsOperator(instance) || instance.Note is "former_file" or TemplateRefused)))
+        {
+            _since.TryAdd(instance.Id, clock.GetTimestamp());
+        }
+    }
+
+    public bool Has(Instance instance) => _since.TryGetValue(instance.Id, out var since)
+        && clock.GetElapsedTime(since) >= (instance.State == ComponentFormatter.GaveUp || instance.Note == TemplateRefused ? ShortGracePeriod : GracePeriod);
+}

@@ -1,0 +1,108 @@
+using Grpc.Core;
+using Pryvd.Cli.Parsing;
+using Pryvd.Hosting;
+using Pryvd.Rpc;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>
+/// Follows a stream across daemon restarts, resuming from the last printed position. Ends after --timeout, on a permanent
+/// failure, on Ctrl-C, or when the daemon has been unreachable for PRYVD_TIMEOUT.
+/// </summary>
+/// <param name="isQuiet">Suppresses notes about disconnects, because a parallel watch reports them.</param>
+internal sealed class Watch(Call call, bool isQuiet = false)
+{
+    private static readonly TimeSpan RejectionWindow = TimeSpan.FromMilliseconds(100);
+
+    private readonly Deadline? _deadline = call.ExplicitTimeout is { } explicitTimeout ? Deadline.In(explicitTimeout) : null;
+    private long? _disconnectedSince;
+    private RpcException? _lastFailure;
+    private bool _wasReached;
+
+    /// <param name="open">Opens the stream after a position.</param>
+    /// <param name="since">The initial position, or empty for the start of the stream.</param>
+    /// <param name="positionOf">Returns the position after an item, or empty to keep the previous one.</param>
+    public async Task Follow<T>(
+        Func<string, CallOptions, AsyncServerStreamingCall<T>> open, string since, Func<T, string> positionOf, Action<T> print)
+        where T : class
+    {
+        var position = since;
+        for (var attempt = 0; ; attempt++)
+        {
+            try
+            {
+                using var stream = open(position, call.StreamOptions(_deadline?.Remaining));
+                var next = stream.ResponseStream.MoveNext(call.Stop);
+                await WaitForStart(next, stream.ResponseHeadersAsync);
+                for (; await next; next = stream.ResponseStream.MoveNext(call.Stop))
+                {
+                    attempt = 0;
+                    print(stream.ResponseStream.Current);
+                    position = positionOf(stream.ResponseStream.Current) is { Length: > 0 } after ? after : position;
+                }
+            }
+            catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded && IsOver)
+            {
+                if (_wasReached && _lastFailure is null)
+                {
+                    return;
+                }
+
+                throw _lastFailure ?? e;
+            }
+            catch (RpcException e) when (CanRetry(e))
+            {
+                OnDisconnected(e);
+            }
+
+            await Task.Delay(RetryBackoff.Delay(attempt, Random.Shared.NextDouble()), call.Terminal.Clock, call.Stop);
+        }
+    }
+
+    // Allow a margin, because the gRPC deadline may expire slightly earlier than this clock indicates.
+    private bool IsOver => _deadline?.Remaining <= TimeSpan.FromMilliseconds(50);
+
+    /// <summary>
+    /// Waits briefly to see whether the watch was accepted. A rejected call also returns headers, but its first read fails
+    /// immediately.
+    /// </summary>
+    private async Task WaitForStart(Task first, Task headers)
+    {
+        await headers;
+        await Task.WhenAny(first, Task.Delay(RejectionWindow, call.Terminal.Clock, call.Stop));
+        if (!first.IsFaulted)
+        {
+            OnConnected();
+        }
+    }
+
+    private void OnConnected()
+    {
+        _wasReached = true;
+        if (_disconnectedSince is not null && !isQuiet)
+        {
+            Report.Note(call.Terminal, "the daemon is back; resuming.");
+        }
+
+        (_disconnectedSince, _lastFailure) = (null, null);
+    }
+
+    private bool CanRetry(RpcException e)
+    {
+        var downtime = _disconnectedSince is { } since ? call.Terminal.Clock.GetElapsedTime(since) : TimeSpan.Zero;
+        return RetryRule.IsTransient(e, _wasReached, call.Stop) && !IsOver && (call.Timeout is not { } timeout || downtime < timeout);
+    }
+
+    private void OnDisconnected(RpcException e)
+    {
+        if (_disconnectedSince is null && !isQuiet)
+        {
+            var retryPeriod = call.Timeout is { } timeout ? $"for {DurationText.Format(timeout)}" : "until Ctrl-C";
+            var reason = ConnectionFailure.Is(e) ? "lost the connection to the daemon" : e.Status.Detail;
+            Report.Note(call.Terminal, $"the watch was interrupted ({reason}); retrying {retryPeriod}.");
+        }
+
+        _lastFailure = e;
+        _disconnectedSince ??= call.Terminal.Clock.GetTimestamp();
+    }
+}

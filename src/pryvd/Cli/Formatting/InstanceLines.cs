@@ -1,0 +1,53 @@
+using Pryv.V1;
+using Pryvd.Cli.Client;
+
+namespace Pryvd.Cli.Formatting;
+
+/// <summary>
+/// Shows the state of instances. On a terminal each instance has one line that is updated in place; otherwise each change prints
+/// a new line.
+/// </summary>
+internal sealed class InstanceLines(Call call)
+{
+    private const string ClearLine = "\u001b[K";
+
+    /// <summary>More lines than this could scroll off the screen, where they cannot be updated.</summary>
+    private const int MaxLinesInPlace = 20;
+
+    private readonly SortedDictionary<string, string> _lines = new(StringComparer.Ordinal);
+    private int _onScreen;
+
+    /// <param name="instances">All watched instances. One that was shown before and is now missing is shown as removed.</param>
+    public void Show(IEnumerable<Instance> instances)
+    {
+        var lines = instances.Where(instance => instance.Node != "").ToDictionary(instance => instance.Id, ComponentFormatter.Line, StringComparer.Ordinal);
+        _lines.Keys.Except(lines.Keys).ToList().ForEach(removed => lines[removed] = $"{removed}  removed");
+        var changed = lines.Where(line => _lines.GetValueOrDefault(line.Key) != line.Value).OrderBy(line => line.Key, StringComparer.Ordinal).ToList();
+        if (call.Output.IsJson || changed.Count == 0)
+        {
+            return;
+        }
+
+        changed.ForEach(line => _lines[line.Key] = line.Value);
+        if (call.Terminal.Colours && _lines.Count <= MaxLinesInPlace)
+        {
+            Redraw();
+        }
+        else
+        {
+            changed.ForEach(line => call.Terminal.Screen.WriteLine(Visible.Sanitize(line.Value)));
+        }
+    }
+
+    /// <summary>Must be called when other output is printed, so that the next update starts below that output.</summary>
+    public void Leave() => _onScreen = 0;
+
+    private void Redraw()
+    {
+        var up = _onScreen > 0 ? $"\u001b[{_onScreen}A" : "";
+        var lines = _lines.Values.Select(line => Visible.Sanitize(line)).Select(line => $"{(line.Length < call.Terminal.Width ? line : line[..(call.Terminal.Width - 1)])}{ClearLine}\n");
+        call.Terminal.Screen.Write(up + string.Concat(lines));
+        call.Terminal.Screen.Flush();
+        _onScreen = _lines.Count;
+    }
+}

@@ -1,0 +1,39 @@
+using System.Text.Json.Nodes;
+using Pryv.V1;
+
+namespace Pryvd.Cli.Formatting;
+
+/// <summary>Formats jobs as text and JSON.</summary>
+internal static class JobFormatter
+{
+    public static bool IsOpen(Job job) => job.State is "running" or "waiting" or "halted" or "cancelling";
+
+    /// <summary>Formats the job's outcome or current step: <c>halted at verify: ...</c>.</summary>
+    public static string Status(Job job)
+    {
+        var status = job.State switch
+        {
+            "running" => job.Step,
+            _ when IsOpen(job) => $"{job.State} at {job.Step}",
+            _ => job.State,
+        };
+        return job.Message.Length > 0 ? $"{status}: {job.Message}" : status;
+    }
+
+    public static JsonObject ToJson(Job job) => new()
+    {
+        ["id"] = job.Id,
+        ["kind"] = job.Kind,
+        ["subjects"] = JsonText.Array(job.Subjects, subject => JsonValue.Create(subject)),
+        ["state"] = job.State,
+        ["step"] = job.Step,
+        ["steps"] = JsonText.Array(job.Steps, step => JsonValue.Create(step)),
+        ["message"] = JsonText.OrNull(job.Message),
+        ["node"] = JsonText.OrNull(job.Node),
+        ["actor"] = JsonText.OrNull(job.Actor),
+        ["cause"] = JsonText.OrNull(job.Cause),
+        ["started"] = Times.Rfc3339(job.StartedMs),
+        ["changed"] = Times.Rfc3339(job.ChangedMs),
+        ["values"] = JsonText.Map(job.Values),
+    };
+}

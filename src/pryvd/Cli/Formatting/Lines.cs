@@ -1,0 +1,51 @@
+using System.Globalization;
+using Pryv.V1;
+using Clip = Pryvd.Model.Clip;
+
+namespace Pryvd.Cli.Formatting;
+
+/// <summary>One-line text formats that several verbs share.</summary>
+internal static class Lines
+{
+    private const int MaxListed = 10;
+
+    /// <summary>Maximum number of characters of a value in a table.</summary>
+    private const int MaxValueLength = 200;
+
+    /// <summary>Lists the first few names, followed by a count of the rest.</summary>
+    public static string Names(IReadOnlyList<string> names) =>
+        string.Join(", ", names.Take(MaxListed)) + (names.Count > MaxListed ? $" and {names.Count - MaxListed} more" : "");
+
+    /// <summary>
+    /// Formats a value for a table, truncated so that it does not distort the columns on a screen. Pipes, <c>var get</c> and JSON
+    /// output show the full value.
+    /// </summary>
+    public static string Value(string json, bool isUntruncated) => JsonText.Bare(json) is var text && text.Length > MaxValueLength && !isUntruncated
+        ? string.Create(CultureInfo.InvariantCulture, $"{Clip.To(text, MaxValueLength)}… ({text.Length:N0} characters)")
+        : text;
+
+    /// <summary>
+    /// Formats the actor of a change. Only uid 0 is shown by name, because it is root on every machine and other names are local
+    /// to a machine.
+    /// </summary>
+    public static string ActorName(string actor) => actor.StartsWith("0@", StringComparison.Ordinal) ? $"root{actor[1..]}" : actor;
+
+    public static string Tags(IEnumerable<KeyValuePair<string, string>> tags) =>
+        string.Join(",", tags.OrderBy(tag => tag.Key, StringComparer.Ordinal).Select(tag => $"{tag.Key}={tag.Value}"));
+
+    public static string Duties(Node node) => node.Duties.Count == 0 ? "none" : string.Join(",", node.Duties);
+
+    /// <summary>Formats a node's state with its qualifiers: <c>ready, cordoned</c>; <c>unreachable, then draining</c>.</summary>
+    public static string State(Node node) =>
+        (node.Drained ? "drained" : node.State) + (node.ReturnsAs is "" or "ready" ? "" : $", then {node.ReturnsAs}") + (node.Cordoned ? ", cordoned" : "");
+
+    /// <summary>The state of a machine that has not joined: <c>discovered, commissioned</c>; <c>discovered, missing in hosts</c>.</summary>
+    public static string State(Machine machine) => "discovered" + (machine.Commissioned ? ", commissioned" : "") + Missing(machine);
+
+    /// <summary>Returns a suffix if the machine's source no longer lists it, otherwise an empty string.</summary>
+    public static string Missing(Machine? machine) => machine is { MissingSinceMs: > 0 } ? $", missing in {machine.Source}" : "";
+
+    public static string Event(Event changed, string time, bool isUntruncated) =>
+        $"{time}  {changed.Position}  {changed.Kind}  {changed.Subject}  {ChangeText.Describe(changed.Old, changed.New, isUntruncated)}  by {ActorName(changed.Actor)}"
+        + (changed.Cause == "" ? "" : $"  ({changed.Cause})");
+}

@@ -1,0 +1,102 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Pryv.V1;
+using Pryvd.Cli.Client;
+using Pryvd.Cli.Parsing;
+
+namespace Pryvd.Cli.Formatting;
+
+/// <summary>Prints a result as a JSON document, or as lines and tables.</summary>
+internal sealed class Output(Terminal terminal, bool isJson)
+{
+    private MemoryStream? _batch;
+
+    public bool IsJson { get; } = isJson;
+
+    /// <summary>Whether long values are printed in full, which is the case when the output is not a terminal.</summary>
+    public bool IsUntruncated => !terminal.OutIsTerminal;
+
+    public void Print(JsonNode json, TextTable table, string whenEmpty)
+    {
+        if (IsJson)
+        {
+            terminal.Out.WriteLine(JsonText.Document(json));
+        }
+        else if (table.Count == 0)
+        {
+            Report.Note(terminal, whenEmpty);
+        }
+        else
+        {
+            table.Print(terminal);
+        }
+    }
+
+    public void Print(JsonNode json, params string[] lines)
+    {
+        if (IsJson)
+        {
+            terminal.Out.WriteLine(JsonText.Document(json));
+            return;
+        }
+
+        foreach (var line in lines)
+        {
+            terminal.Out.WriteLine(line);
+        }
+    }
+
+    /// <summary>Prints one item of a stream.</summary>
+    public void Item(JsonNode json, string line) => terminal.Out.WriteLine(IsJson ? JsonText.Line(json) : Visible.Sanitize(line));
+
+    /// <summary>Prints a line of process output unchanged, except that harmful characters are escaped on a terminal.</summary>
+    /// <param name="json">Builds the JSON form lazily, because that is more expensive than printing the line.</param>
+    /// <param name="head">Text to print before the line.</param>
+    /// <param name="line">The line without its newline.</param>
+    public void Line(Func<JsonNode> json, string head, ReadOnlySpan<byte> line)
+    {
+        if (!IsJson && (_batch ?? terminal.Pipe) is { } pipe)
+        {
+            pipe.Write([.. Encoding.UTF8.GetBytes(head), .. line, (byte)'\n']);
+            return;
+        }
+
+        terminal.Out.WriteLine(IsJson ? JsonText.Line(json()) : Visible.Line(head + Encoding.UTF8.GetString(line)));
+    }
+
+    /// <summary>Collects many lines and writes them to a pipe at once, which is much faster.</summary>
+    /// <param name="print">Prints the lines, and must print nothing else.</param>
+    public void Batch(Action print)
+    {
+        if (IsJson || terminal.Pipe is not { } pipe)
+        {
+            print();
+            return;
+        }
+
+        using var lines = new MemoryStream();
+        _batch = lines;
+        try
+        {
+            print();
+        }
+        finally
+        {
+            _batch = null;
+        }
+
+        pipe.Write(lines.GetBuffer().AsSpan(0, (int)lines.Length));
+    }
+
+    /// <summary>Prints a note with the age of a stale answer. JSON output contains the age as a field instead.</summary>
+    public void Age(ReadInfo? info)
+    {
+        if (!IsJson && info is { Stale: true })
+        {
+            var age = info.AgeMs < 0 ? "of unknown age" : $"{DurationText.Format(TimeSpan.FromMilliseconds(info.AgeMs))} old";
+            Report.Note(terminal, $"this is the node's own copy, {age} (index {info.AppliedIndex}).");
+        }
+    }
+
+    public string Time(long milliseconds) => Times.Local(milliseconds, terminal.Zone);
+}

@@ -1,0 +1,187 @@
+using Pryv.V1;
+using Pryvd.Cli.Parsing;
+
+namespace Pryvd.Cli.Formatting;
+
+/// <summary>Prints the status: first what is wrong and what to do, then the details.</summary>
+internal sealed class StatusPage(Terminal terminal)
+{
+    public void Print(StatusReply status)
+    {
+        Verdict(status);
+        Outages(status);
+        switch (status.State)
+        {
+            case "new":
+                NotInACluster(status);
+                break;
+            default:
+                Details(status);
+                Members(status);
+                Timing(status.Timing);
+                break;
+        }
+
+        Notices(status);
+    }
+
+    private void Verdict(StatusReply status)
+    {
+        if (status.State == "stopped" || (status.Problem != "" && status.State != "joining"))
+        {
+            Alarm($"STOPPED  {(status.Problem == "" ? "this node has stopped taking part; see 'journalctl -u pryvd'" : status.Problem)}");
+        }
+        else if (status.State == "joining")
+        {
+            Line($"JOINING  this node is not a full member yet; it does not count for the quorum. {Visible.Sanitize(status.Problem)}");
+        }
+        else if (status.Denial != "")
+        {
+            Alarm($"REFUSED  the cluster no longer accepts this node. {status.Denial}");
+        }
+        else if (status.State != "new" && !status.Quorum)
+        {
+            Alarm("NO QUORUM  nothing can be written, and plain reads fail; --stale reads work. Running instances continue, except those with automatic failover, which stop.");
+            foreach (var member in status.Members.Where(member => member.Problem != ""))
+            {
+                Line($"  {member.Name} cannot be reached: {Visible.Sanitize(member.Problem)}");
+            }
+
+            if (status.WaitsFor != "")
+            {
+                Line($"  {Visible.Sanitize(status.WaitsFor)}");
+                Line("  Nothing is lost: the cluster resumes automatically when that is fixed.");
+                return;
+            }
+
+            Line("  Start the missing members again. Only if a majority is lost for good: 'pryvd raft recover' on the");
+            Line("  survivor with the newest log (each first shows its last entry and asks for confirmation).");
+        }
+        else if (status.State != "new" && status.Leader == "")
+        {
+            Alarm("NO LEADER  an election is under way; if this persists, the members cannot reach each other.");
+        }
+    }
+
+    private void Outages(StatusReply status)
+    {
+        if (status.Outages.Count > 0)
+        {
+            Alarm("NOT SERVING");
+            status.Outages.ToList().ForEach(outage => Line($"  {Visible.Sanitize(outage)}"));
+            Line("");
+        }
+    }
+
+    private void NotInACluster(StatusReply status)
+    {
+        Line($"This node is not in a cluster yet (pryvd {status.Version}).");
+        Line("  A new cluster:        pryvd init --cluster NAME");
+        Line("  An existing cluster:  pryvd join PEER --token-file FILE   ('pryvd token create' on a member creates the token)");
+    }
+
+    private void Details(StatusReply status)
+    {
+        Field("cluster", $"{status.Cluster} ({status.ClusterId})");
+        Field("node", $"{status.Node}, {Or(status.Role, "no role yet")}, {status.State} (pryvd {status.Version})");
+        Field("quorum", status.Quorum ? "yes" : "NO");
+        var leader = status.Leader == status.Node ? $"{status.Leader} (this node)" : status.Leader;
+        Field("leader", status.Leader == "" ? "none known" : leader);
+        Field("term", $"{status.Term}, epoch {status.Epoch}, cluster version {status.ClusterVersion}");
+        Field("index", Index(status));
+        if (status.Upstream is { } upstream)
+        {
+            Field("upstream", upstream.Name == "" ? "NONE" : $"{upstream.Name} at {upstream.Address}, {(upstream.Depth == 1 ? "a member" : $"{upstream.Depth} steps to a member")}");
+        }
+
+        if (status.Backups.Length > 0)
+        {
+            Field("backups", status.Backups);
+        }
+
+        if (status.Observers > 0)
+        {
+            Field("observers", $"{status.Observers}, besides the members below; 'pryvd node list' names them");
+        }
+    }
+
+    private static string Index(StatusReply status)
+    {
+        var behind = status.CommitIndex - status.AppliedIndex;
+        return behind <= 0
+            ? $"{status.AppliedIndex}, all that is committed is applied"
+            : $"{status.AppliedIndex} applied of {status.CommitIndex} committed, {behind} to go";
+    }
+
+    private void Members(StatusReply status)
+    {
+        if (status.Members.Count == 0)
+        {
+            return;
+        }
+
+        Line("");
+        var table = new TextTable("", "MEMBER", "ROLE", "STATE", "ADDRESS", "HEARD", "BEHIND", "DATACENTER");
+        foreach (var member in status.Members)
+        {
+            // Without a quorum, the last recorded state of an unreachable member is outdated.
+            var state = status.Quorum || member.Problem == "" ? member.State : "unknown";
+            table.Row(
+                member.Leader ? "*" : "", member.Name, member.Role, state, member.Address,
+                LastContact(member), Behind(member, status.CommitIndex), Or(member.Datacenter, "-"));
+        }
+
+        table.Print(terminal);
+        Line("* leader; only the leader knows HEARD and BEHIND");
+    }
+
+    private static string LastContact(Member member) => member.LastContactMs switch
+    {
+        _ when member.Leader => "-",
+        < 0 => "?",
+        var milliseconds => $"{DurationText.Format(TimeSpan.FromMilliseconds(milliseconds))} ago",
+    };
+
+    private static string Behind(Member member, long commitIndex) =>
+        member.MatchIndex < 0 ? "?" : $"{Math.Max(0, commitIndex - member.MatchIndex)}";
+
+    private void Timing(Timing? timing)
+    {
+        if (timing is null || timing.ElectionMinMs == 0)
+        {
+            return;
+        }
+
+        Line("");
+        Field("timing", $"heartbeat {timing.HeartbeatMs} ms, election {timing.ElectionMinMs} to {timing.ElectionMaxMs} ms");
+        Field("measured", $"round trip {Measured(timing.MeasuredRoundTripP99Ms)}, flush {Measured(timing.MeasuredFlushP99Ms)}");
+    }
+
+    private static string Measured(int milliseconds) => milliseconds == 0 ? "not yet" : $"p99 {milliseconds} ms";
+
+    private void Notices(StatusReply status)
+    {
+        var notices = status.Notices.Except(status.Outages).ToList();
+        if (notices.Count > 0)
+        {
+            Line("\nNOTICES");
+        }
+
+        foreach (var notice in notices)
+        {
+            Line("  ! " + Visible.Sanitize(notice));
+        }
+    }
+
+    private void Field(string name, string value) => Line($"{name,-10}{Visible.Sanitize(value)}");
+
+    private void Alarm(string text)
+    {
+        var visible = Visible.Sanitize(text);
+        terminal.Screen.WriteLine(terminal.Colours ? $"\u001b[1;31m{visible}\u001b[0m" : visible);
+    }
+
+    private void Line(string text) => terminal.Out.WriteLine(text);
+
+    private static string Or(string text, string other) => text == "" ? other : text;
+}

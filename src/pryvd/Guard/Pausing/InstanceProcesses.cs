@@ -1,0 +1,50 @@
+using Pryvd.Guard.Native;
+
+namespace Pryvd.Guard.Pausing;
+
+/// <summary>
+/// Finds all processes of an instance: by marker, by parent, by session and, for a unit, by control group. No single criterion
+/// finds all of them: PostgreSQL overwrites its environment and gives each process its own session, and a daemonized program has
+/// a different parent.
+/// </summary>
+/// <param name="runs">The main pid and the marker of each run of the instance.</param>
+/// <param name="units">The main pids of the runs that are units, which have their own control group.</param>
+internal sealed class InstanceProcesses(IReadOnlyDictionary<int, string> runs, IReadOnlyList<int> units)
+{
+    private readonly HashSet<string> _groups = [.. units.Select(ProcessTable.ControlGroupsOf).Where(groups => groups.Length > 0)];
+    private readonly HashSet<string> _markers = [.. runs.Values];
+
+    // Cached by pid and start time, because the check is slow when there are many processes.
+    private readonly Dictionary<(int Pid, long StartTicks), bool> _membershipCache = [];
+
+    /// <summary>Returns the instance's current processes.</summary>
+    public IReadOnlyDictionary<int, ProcessStat> Find()
+    {
+        var all = ProcessTable.All().Where(process => process.Pid != Environment.ProcessId).ToDictionary(process => process.Pid, process => process.Facts);
+        var family = all.Where(process => runs.ContainsKey(process.Key) || HasMarkerOrCgroup(process.Key, process.Value)).ToDictionary();
+        for (var before = -1; before != family.Count;)
+        {
+            before = family.Count;
+            foreach (var (pid, stat) in all)
+            {
+                if (family.ContainsKey(stat.Parent) || family.ContainsKey(stat.Session))
+                {
+                    family[pid] = stat;
+                }
+            }
+        }
+
+        return family;
+    }
+
+    private bool HasMarkerOrCgroup(int pid, ProcessStat stat)
+    {
+        if (!_membershipCache.TryGetValue((pid, stat.StartTicks), out var isMember))
+        {
+            _membershipCache[(pid, stat.StartTicks)] = isMember =
+                (ProcessTable.VariableOf(pid, Runs.MarkerVariable) is { } marker && _markers.Contains(marker)) || (_groups.Count > 0 && _groups.Contains(ProcessTable.ControlGroupsOf(pid)));
+        }
+
+        return isMember;
+    }
+}

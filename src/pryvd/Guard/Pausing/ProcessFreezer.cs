@@ -1,0 +1,161 @@
+using System.Globalization;
+using Pryvd.Guard.Native;
+
+namespace Pryvd.Guard.Pausing;
+
+/// <summary>
+/// Freezes all processes of an instance with SIGSTOP until they are thawed or the timeout expires. It runs on its own thread, so
+/// that nothing else in the guard can delay the thaw. The pids are written to a file first: if the guard dies, a helper shell
+/// thaws them, and so does the next guard.
+/// </summary>
+/// <param name="file">The file for the pids.</param>
+/// <param name="timeoutMs">Timeout, measured from when the first process is stopped.</param>
+internal sealed class ProcessFreezer(InstanceProcesses processes, string file, int timeoutMs)
+{
+    private const string Script = "while read -r l; do :; done; while read -r p; do kill -s CONT \"$p\"; done <\"$1\"";
+    private const int PollIntervalMs = 1;
+
+    /// <summary>
+    /// A process that has not stopped after this many polls may be waiting not for the disk but for a child that it has just
+    /// started with vfork and that is already stopped.
+    /// </summary>
+    private const int PollsBeforeRelease = 20;
+
+    private readonly ManualResetEventSlim _end = new();
+    private readonly HashSet<int> _stopped = [];
+    private long _beganBootMs;
+    private string? _abortReason;
+
+    /// <summary>Why the processes resumed, or may have resumed, before the caller thawed them. Empty if they did not.</summary>
+    public string AbortReason => Volatile.Read(ref _abortReason) ?? "";
+
+    public int Processes => _stopped.Count;
+
+    /// <summary>Time from stopping the first process to the thaw.</summary>
+    public int FrozenMs { get; private set; }
+
+    private int RemainingMs => _beganBootMs == 0 ? timeoutMs : (int)Math.Max(0, _beganBootMs + timeoutMs - BootClock.NowMs());
+
+    /// <summary>Thaws the processes. Callable from any thread.</summary>
+    /// <param name="abortReason">The reason, if the caller did not request the thaw.</param>
+    public void End(string? abortReason = null)
+    {
+        Interlocked.CompareExchange(ref _abortReason, abortReason, null);
+        _end.Set();
+    }
+
+    /// <summary>Freezes the processes and returns when they have been thawed, even after a failure.</summary>
+    /// <param name="onFrozen">Called when all processes are stopped.</param>
+    public void Run(Action onFrozen)
+    {
+        CleanupShell? cleanup = null;
+        try
+        {
+            File.WriteAllText(file, "");
+            cleanup = CleanupShell.Start(Script, "pryvd-guard-hold", file);
+            if (StopAll())
+            {
+                onFrozen();
+                if (!_end.Wait(RemainingMs))
+                {
+                    End($"the pause reached its limit of {timeoutMs} ms");
+                }
+            }
+            else
+            {
+                End($"not all processes could be paused within {timeoutMs} ms; some are waiting for the disk");
+            }
+        }
+        finally
+        {
+            ThawAll();
+            cleanup?.Finish();
+        }
+    }
+
+    /// <summary>Thaws processes that a previous guard left frozen.</summary>
+    public static void ThawOrphans(IEnumerable<string> files)
+    {
+        foreach (var file in files)
+        {
+            foreach (var line in File.ReadLines(file))
+            {
+                _ = int.TryParse(line, NumberStyles.None, CultureInfo.InvariantCulture, out var pid) && pid > 1 ? Sys.Kill(pid, PosixSignals.Continue) : 0;
+            }
+
+            File.Delete(file);
+        }
+    }
+
+    /// <returns>Whether all processes of the instance are stopped.</returns>
+    private bool StopAll()
+    {
+        // A stopped process cannot fork. So the set is complete once all known processes are stopped and a new scan finds no
+        // others.
+        for (var allStopped = true; !_end.IsSet && RemainingMs > 0;)
+        {
+            var found = processes.Find();
+            var more = found.Keys.Where(pid => !_stopped.Contains(pid) && !ProcessTable.IsStopped(pid)).ToList();
+            if (allStopped && more.Count == 0)
+            {
+                return true;
+            }
+
+            Stop(more);
+            allStopped = WaitUntilStopped(found);
+        }
+
+        return false;
+    }
+
+    private void Stop(List<int> processes)
+    {
+        File.AppendAllLines(file, processes.Select(pid => pid.ToString(CultureInfo.InvariantCulture)));
+        _beganBootMs = _beganBootMs == 0 ? BootClock.NowMs() : _beganBootMs;
+        foreach (var pid in processes)
+        {
+            _stopped.Add(pid);
+            _ = Sys.Kill(pid, PosixSignals.Stop);
+        }
+    }
+
+    /// <returns>Whether all signalled processes have stopped.</returns>
+    private bool WaitUntilStopped(IReadOnlyDictionary<int, ProcessStat> found)
+    {
+        var running = _stopped.ToList();
+        for (var polls = 0; polls < PollsBeforeRelease && !_end.IsSet && RemainingMs > 0; polls++)
+        {
+            running.RemoveAll(ProcessTable.IsStopped);
+            if (running.Count == 0)
+            {
+                return true;
+            }
+
+            _ = Sys.Poll([], 0, PollIntervalMs);
+        }
+
+        Release(found.Where(process => running.Contains(process.Value.Parent)).Select(process => process.Key));
+        return false;
+    }
+
+    private void Release(IEnumerable<int> processes)
+    {
+        foreach (var pid in processes.Where(_stopped.Remove))
+        {
+            _ = Sys.Kill(pid, PosixSignals.Continue);
+        }
+
+        _ = Sys.Poll([], 0, PollIntervalMs);
+    }
+
+    private void ThawAll()
+    {
+        foreach (var pid in _stopped)
+        {
+            _ = Sys.Kill(pid, PosixSignals.Continue);
+        }
+
+        FrozenMs = _beganBootMs == 0 ? 0 : (int)(BootClock.NowMs() - _beganBootMs);
+        File.Delete(file);
+    }
+}

@@ -1,0 +1,66 @@
+using System.Buffers.Binary;
+using Google.Protobuf;
+
+namespace Pryvd.Guard.Protocol;
+
+/// <summary>Messages on the guard's socket: four bytes of length, little endian, then the message.</summary>
+internal static class GuardFrames
+{
+    public const int HeaderBytes = 4;
+
+    /// <summary>The limit applies in both directions.</summary>
+    public const int MaxMessageBytes = 2 << 20;
+
+    /// <summary>Version of this program's protocol; each version adds fields to the one before.</summary>
+    public const int Version = 7;
+
+    /// <summary>Since this version a guard runs commands and knows how to stop each run. Until 0.6: that of 0.1 has version 1, that of 0.2 version 4.</summary>
+    public const int WithCommands = 2;
+
+    /// <summary>Since this version a guard starts containers and runs commands in them.</summary>
+    public const int WithContainers = 3;
+
+    /// <summary>
+    /// Since this version the engine runs commands in containers. An older guard runs them with full privileges on the host.
+    /// </summary>
+    public const int WithConfinement = 5;
+
+    /// <summary>Since this version a guard runs instances with several parts, and grants capabilities to programs.</summary>
+    public const int WithParts = 6;
+
+    /// <summary>Since this version a guard can freeze instances briefly.</summary>
+    public const int WithFreezing = 7;
+
+    /// <summary>Since this version commands in containers may have a terminal and a user, and commands get signals.</summary>
+    public const int WithTerminals = 7;
+
+    /// <summary>
+    /// Since this version units may have their own settings, and containers a terminal, fixed addresses and network shares.
+    /// </summary>
+    public const int WithOwnSettings = 7;
+
+    /// <summary>Since this version commands have a standard input.</summary>
+    public const int WithInput = 4;
+
+    public static byte[] Encode(IMessage message)
+    {
+        var size = message.CalculateSize();
+        var frame = new byte[HeaderBytes + size];
+        BinaryPrimitives.WriteInt32LittleEndian(frame, size);
+        message.WriteTo(frame.AsSpan(HeaderBytes));
+        return frame;
+    }
+
+    /// <summary>Returns the length of the message that starts here, or null if its header is incomplete.</summary>
+    /// <exception cref="GuardException">The length is invalid.</exception>
+    public static int? LengthAt(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length < HeaderBytes)
+        {
+            return null;
+        }
+
+        var length = BinaryPrimitives.ReadInt32LittleEndian(bytes);
+        return length is >= 0 and <= MaxMessageBytes ? length : throw new GuardException($"A message of {length} bytes is announced, but the limit is {MaxMessageBytes}.");
+    }
+}

@@ -1,0 +1,83 @@
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Pryv.Internal.V1;
+using Pryvd.Membership;
+
+namespace Pryvd.LogCollection;
+
+/// <summary>
+/// Sends logs to one collector. Sources are served round-robin under a shared rate limit, so that a noisy instance does not
+/// starve the others.
+/// </summary>
+internal sealed class CollectorConnection(NodeHost host, Backlogs backlogs, AsyncDuplexStreamingCall<LogBatch, LogBatchStored> call)
+{
+    public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
+
+    private const int BytesPerSecond = 4 << 20;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
+
+    private readonly byte[] _buffer = new byte[Backlog.MaxBatchBytes];
+    private readonly Dictionary<string, DateTimeOffset> _lastWarned = new(StringComparer.Ordinal);
+
+    /// <param name="shouldContinue">Whether this is still the collector to send to.</param>
+    /// <exception cref="RpcException">The collector is unreachable or rejects the lines.</exception>
+    public async Task RunAsync(Func<bool> shouldContinue, CancellationToken cancel)
+    {
+        while (shouldContinue())
+        {
+            var sent = 0L;
+            foreach (var backlog in backlogs.Find())
+            {
+                sent += await SendNextAsync(backlog, cancel);
+            }
+
+            if (sent > 0)
+            {
+                backlogs.Save();
+            }
+
+            // After a large round, start the next one as soon as the rate limit allows.
+            var throttleDelay = TimeSpan.FromSeconds((double)sent / BytesPerSecond);
+            await Task.Delay(sent < Backlog.MaxBatchBytes / 2 ? PollInterval : throttleDelay, host.Clock, cancel);
+        }
+
+        await call.RequestStream.CompleteAsync();
+    }
+
+    /// <returns>The number of bytes sent.</returns>
+    private async Task<int> SendNextAsync(IBacklog backlog, CancellationToken cancel)
+    {
+        if (backlog.Next(_buffer) is not { } next)
+        {
+            return 0;
+        }
+
+        var batch = new LogBatch();
+        if (next.IsLost)
+        {
+            batch.Lines.Add(backlog.CreateNotice("lines are missing here: they were deleted on their node before they were sent", host.Clock.GetUtcNow().ToUnixTimeMilliseconds()));
+            WarnAboutLostLines(backlog.Name);
+        }
+
+        batch.Lines.AddRange(next.Lines);
+        await call.RequestStream.WriteAsync(batch, cancel);
+        if (!await call.ResponseStream.MoveNext(cancel).WaitAsync(ResponseTimeout, cancel))
+        {
+            throw new RpcException(new Status(StatusCode.Unavailable, "the collector closed the connection"));
+        }
+
+        backlog.Position = next.After;
+        return next.Bytes;
+    }
+
+    private void WarnAboutLostLines(string name)
+    {
+        var now = host.Clock.GetUtcNow();
+        if (_lastWarned.GetValueOrDefault(name) + WarningInterval < now)
+        {
+            _lastWarned[name] = now;
+            host.Logger.LogWarning("Log lines of {Name:l} were deleted before they were sent: it writes more than {Most} MiB/s, or its collector was unreachable for too long", name, BytesPerSecond >> 20);
+        }
+    }
+}

@@ -1,0 +1,25 @@
+using Pryv.V1;
+
+namespace Pryvd.LogCollection;
+
+/// <summary>A source of log lines on this node that are waiting to be sent, starting at a saved position.</summary>
+internal interface IBacklog
+{
+    /// <summary>Name of the source, for log messages.</summary>
+    string Name { get; }
+
+    /// <summary>Position of the next line to send. Empty if nothing has been sent yet.</summary>
+    string Position { get; set; }
+
+    /// <summary>Returns as many lines as fit into the buffer, or null if there are none.</summary>
+    Batch? Next(byte[] buffer);
+
+    /// <summary>Creates a line with a message from pryvd itself, to be inserted among the source's lines.</summary>
+    CollectedLine CreateNotice(string text, long nowMs);
+
+    /// <param name="Lines">At least one line.</param>
+    /// <param name="Bytes">Size of the lines in the source.</param>
+    /// <param name="After">Position after the last line.</param>
+    /// <param name="IsLost">Whether earlier lines were deleted before they could be sent.</param>
+    internal sealed record Batch(IReadOnlyList<CollectedLine> Lines, int Bytes, string After, bool IsLost = false);
+}

@@ -1,0 +1,84 @@
+using Grpc.Core;
+using Pryv.Internal.V1;
+using Pryv.V1;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Node = Pryvd.Model.Node;
+
+namespace Pryvd.LogCollection;
+
+/// <summary>Receives log lines from other nodes that are allowed to send them here.</summary>
+internal sealed class LogIntake
+{
+    /// <summary>A line can be up to 64 KiB, and a message up to 8 MiB.</summary>
+    private const int LinesPerMessage = 100;
+
+    private readonly NodeHost _host;
+
+    public LogIntake(NodeHost host)
+    {
+        _host = host;
+        Store = new LogStore(host.Options.DataDir, () => host.RequireSession().Store.Read().State.Vars, host.Clock);
+        host.Started += session => _ = session.Faults.RunWithRestartAsync(Store.Retention, session.Ended);
+    }
+
+    public LogStore Store { get; }
+
+    /// <param name="caller">The sending node, as identified by its certificate.</param>
+    public async Task ReceiveAsync(NodeId caller, IAsyncStreamReader<LogBatch> batches, IServerStreamWriter<LogBatchStored> answers, ServerCallContext context)
+    {
+        var sender = Authorize(caller);
+
+        // The sender waits for these headers before it sends the first line.
+        await context.WriteResponseHeadersAsync([]);
+        while (await batches.MoveNext(context.CancellationToken))
+        {
+            try
+            {
+                Store.Append(Authorize(caller).Name, batches.Current.Lines);
+            }
+            catch (IOException error)
+            {
+                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Lines of {sender.Name} cannot be stored on {_host.Options.Name}: {error.Message}"));
+            }
+
+            await answers.WriteAsync(new LogBatchStored(), context.CancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Answers a search. A caller from another datacenter, whose logs are sent here by a setting, sees only the lines of its own
+    /// datacenter.
+    /// </summary>
+    public async Task FindAsync(NodeId caller, FindLogsRequest request, IServerStreamWriter<FoundLogs> answer, ServerCallContext context)
+    {
+        var state = _host.RequireSession().Store.Read().State;
+        var datacenter = Authorize(caller).Datacenter;
+        var found = await Task.Run(
+            () => new LogSearch(Store).Find(request, node => datacenter == _host.Options.Datacenter || state.Nodes.Find(node)?.Datacenter == datacenter, context.CancellationToken),
+            context.CancellationToken);
+        foreach (var lines in found.Lines.Chunk(LinesPerMessage))
+        {
+            await answer.WriteAsync(new FoundLogs { Lines = { lines } }, context.CancellationToken);
+        }
+
+        await answer.WriteAsync(new FoundLogs { IsCut = found.IsCut }, context.CancellationToken);
+    }
+
+    /// <summary>Enforces that logs stay within their datacenter, regardless of the caller's view of the settings.</summary>
+    private Node Authorize(NodeId caller)
+    {
+        var state = _host.RequireSession().Store.Read().State;
+        if (state.Nodes.Find(caller) is not { } node)
+        {
+            throw new RpcException(new Status(StatusCode.Unavailable, "This node does not know the calling node yet."));
+        }
+
+        if (!Collectors.MayAccept(state, _host.Options.Datacenter, node.Datacenter))
+        {
+            throw new RpcException(new Status(StatusCode.PermissionDenied, $"This node is in datacenter {_host.Options.Datacenter} and does not accept logs from {node.Datacenter}; {LogSettings.SendToKey} can allow it."));
+        }
+
+        return node;
+    }
+}

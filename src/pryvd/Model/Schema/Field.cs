@@ -1,0 +1,64 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Pryvd.Model.Rows;
+
+namespace Pryvd.Model.Schema;
+
+/// <summary>The sections of a component file in which a key is allowed.</summary>
+internal enum KeyScope
+{
+    /// <summary>The sections that describe a process: a component without parts, and each part.</summary>
+    Process,
+    Component,
+    Part,
+}
+
+/// <summary>One field of a record: a key in component files, a stored value, or both.</summary>
+internal sealed class Field<T>
+{
+    /// <summary>Used instead of a default to mark a required key.</summary>
+    public const string Required = "required";
+
+    /// <summary>Null if files express this field through other keys.</summary>
+    public SchemaKey? Key { get; init; }
+
+    /// <summary>Help text in Markdown.</summary>
+    public string Meaning { get; init; } = "";
+
+    /// <summary>Describes the default that applies if the key is absent, or empty if there is none.</summary>
+    public string DefaultText { get; init; } = "";
+
+    public KeyScope Scope { get; init; }
+
+    /// <summary>The name in the stored JSON, or empty if the field is stored under other names.</summary>
+    public string StoredName { get; init; } = "";
+
+    /// <summary>The release that introduced the field, or 0 for the upcoming release.</summary>
+    public uint Since { get; init; }
+
+    /// <summary>True if the field can change without restarting the instance.</summary>
+    public bool IsHotReloadable { get; init; }
+
+    public Func<T, YamlMap, T> Read { get; init; } = (record, _) => record;
+
+    /// <summary>Returns the value for a file, or null if it equals that of the second record, which holds the defaults.</summary>
+    public Func<T, T, YamlNode?> Write { get; init; } = (_, _) => null;
+
+    public Func<T, RowReader, T> Load { get; init; } = (record, _) => record;
+
+    public Action<T, CanonicalJson> Store { get; init; } = (_, _) => { };
+
+    public Func<T, T, bool> IsSame { get; init; } = (_, _) => true;
+
+    /// <summary>Returns the record with this field reset.</summary>
+    public Func<T, T> Reset { get; init; } = record => record;
+
+    public Func<JsonElement, uint, uint> RequiredVersion { get; init; } = (_, _) => 1;
+
+    /// <summary>Converts help text to one sentence without Markdown, for the JSON Schema and for error messages.</summary>
+    public static string Description(string meaning, string defaultText)
+    {
+        var plain = Regex.Replace(meaning, @",? ?\[see [^\]]*\]\([^)]*\)|\[([^\]]*)\]\([^)]*\)", "$1").Replace("`", "", StringComparison.Ordinal);
+        return $"{char.ToUpperInvariant(plain[0])}{plain[1..]}{(defaultText is "" or Required ? "" : $" (default {defaultText.Replace("`", "", StringComparison.Ordinal)})")}.";
+    }
+}

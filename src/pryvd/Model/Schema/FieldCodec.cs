@@ -1,0 +1,69 @@
+using System.Text.Json;
+using Pryvd.Model.Rows;
+
+namespace Pryvd.Model.Schema;
+
+/// <summary>Reads and writes one kind of value, both in component files and in stored JSON.</summary>
+internal abstract class FieldCodec<T>
+{
+    /// <summary>The values that component files may contain.</summary>
+    public abstract ValueSchema Schema { get; }
+
+    /// <summary>Reads a value from a file.</summary>
+    /// <param name="node">A node that has already passed schema validation.</param>
+    public abstract T Read(YamlNode node);
+
+    public abstract YamlNode Write(T value);
+
+    public abstract T Load(RowReader row, string name);
+
+    public abstract void Store(CanonicalJson row, string name, T value);
+
+    /// <summary>Reads a value from a file.</summary>
+    /// <param name="defaultValue">The default for whatever the file omits.</param>
+    public virtual T Read(YamlNode node, T defaultValue) => Read(node);
+
+    /// <summary>Returns null if the value equals the default.</summary>
+    public virtual YamlNode? Write(T value, T defaultValue) => IsSame(value, defaultValue) ? null : Write(value);
+
+    public virtual bool IsSame(T one, T other) => EqualityComparer<T>.Default.Equals(one, other);
+
+    /// <summary>
+    /// Returns the version of the command set that nodes need for the stored value. An unreleased value needs the newest.
+    /// </summary>
+    public virtual uint RequiredVersion(JsonElement stored, uint newest) => 1;
+}
+
+/// <summary>The codec for a single keyword, number or string.</summary>
+internal sealed class ScalarCodec<T>(ValueSchema schema, Func<string, T> read, Func<T, string> write, Func<RowReader, string, T> load, Action<CanonicalJson, string, T> store) : FieldCodec<T>
+{
+    /// <summary>If true, the value is always written without quotes.</summary>
+    public bool IsPlain { get; init; }
+
+    /// <summary>For a choice among keywords, the values that each release knows.</summary>
+    public ValuesByRelease? Known { get; init; }
+
+    public override ValueSchema Schema => schema;
+
+    public override T Read(YamlNode node) => read(((YamlText)node).Value);
+
+    public override YamlNode Write(T value) => new YamlText(default, write(value), IsPlain);
+
+    public override T Load(RowReader row, string name) => load(row, name);
+
+    public override void Store(CanonicalJson row, string name, T value) => store(row, name, value);
+
+    public override uint RequiredVersion(JsonElement stored, uint newest) => Known?.RequiredVersion(stored.GetString() ?? "", newest) ?? 1;
+}
+
+/// <summary>Words by the release since which nodes know them. What is not named here needs the newest.</summary>
+/// <param name="first">Since 0.1.</param>
+/// <param name="second">Since 0.2.</param>
+/// <param name="third">Since 0.3.</param>
+/// <param name="fourth">Since 0.4.</param>
+internal sealed class ValuesByRelease(string first, string second = "", string third = "", string fourth = "")
+{
+    private readonly string[][] _releases = [first.Split(' '), second.Split(' '), third.Split(' '), fourth.Split(' ')];
+
+    public uint RequiredVersion(string value, uint newest) => Array.FindIndex(_releases, values => values.Contains(value, StringComparer.Ordinal)) is >= 0 and var release ? (uint)release + 1 : newest;
+}

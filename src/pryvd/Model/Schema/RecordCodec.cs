@@ -1,0 +1,164 @@
+using System.Text.Json;
+using Pryvd.Model.Rows;
+
+namespace Pryvd.Model.Schema;
+
+/// <summary>
+/// The codec for a record: a mapping in a file, and a JSON object in storage. Fields are stored in the order in which they are
+/// added, so a new field must be added last.
+/// </summary>
+/// <param name="empty">The record that an empty mapping stands for.</param>
+internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
+{
+    private readonly List<Field<T>> _fields = [];
+
+    /// <summary>Keys of which exactly one must be present.</summary>
+    public IReadOnlyList<string> OneOf { get; init; } = [];
+
+    /// <summary>Keys of which at most one may be present.</summary>
+    public IReadOnlyList<string> AtMostOneOf { get; init; } = [];
+
+    /// <summary>If true, the value of the first key may be written instead of the whole mapping.</summary>
+    public bool HasShortForm { get; init; }
+
+    /// <summary>If true, keys that the file omits get the values of the empty record, not of the defaults passed in.</summary>
+    public bool IgnoresInheritedDefaults { get; init; }
+
+    public T Empty => empty;
+
+    public IReadOnlyList<Field<T>> Fields => _fields;
+
+    public override ValueSchema Schema
+    {
+        get
+        {
+            var objectSchema = new ObjectSchema([.. _fields.Select(known => known.Key).OfType<SchemaKey>()], OneOf, AtMostOneOf);
+            return HasShortForm ? new EitherSchema(objectSchema.Keys[0].Schema, objectSchema) : objectSchema;
+        }
+    }
+
+    /// <summary>Adds a field that has a key in files and is stored.</summary>
+    /// <param name="name">The key.</param>
+    /// <param name="codec">The codec for the value.</param>
+    /// <param name="get">Reads the value from the record.</param>
+    /// <param name="set">Returns the record with a new value.</param>
+    /// <param name="meaning">Help text in Markdown.</param>
+    /// <param name="defaultDescription">Describes the default. If null, the default value itself is shown.</param>
+    /// <param name="stored">The name in storage, if it differs from the key.</param>
+    /// <param name="always">The release since which the field is stored in every record.</param>
+    /// <param name="since">The release since which the field is stored when it is not the default. If neither release is given,
+    /// the upcoming one is assumed.</param>
+    /// <param name="isHotReloadable">True if the field can change without a restart. Any other change restarts instances.</param>
+    /// <param name="scope">The sections of a file in which the key is allowed.</param>
+    public RecordCodec<T> Add<TValue>(
+        string name, FieldCodec<TValue> codec, Func<T, TValue> get, Func<T, TValue, T> set, string meaning, string? defaultDescription = null, string? stored = null,
+        uint always = 0, uint since = 0, bool isHotReloadable = false, KeyScope scope = KeyScope.Process)
+    {
+        var defaultText = defaultDescription ?? FormatDefault(codec.Write(get(empty)));
+        return Add(new Field<T>
+        {
+            Key = new SchemaKey(name, codec.Schema, Field<T>.Description(meaning, defaultText), defaultDescription == Field<T>.Required),
+            Meaning = meaning,
+            DefaultText = defaultText,
+            Scope = scope,
+            Read = (record, file) => file.Find(name) is { } node ? set(record, codec.Read(node, get(record))) : record,
+            Write = (record, other) => codec.Write(get(record), get(other)),
+        }).AddStored(stored ?? name, codec, get, set, always, since, isHotReloadable);
+    }
+
+    /// <summary>Adds a file key whose value is stored in other fields.</summary>
+    public RecordCodec<T> AddKey(
+        string name, ValueSchema schema, Func<T, YamlMap, T> read, Func<T, T, YamlNode?> write, string meaning, string defaultDescription = "", KeyScope scope = KeyScope.Process) => Add(new Field<T>
+        {
+            Key = new SchemaKey(name, schema, Field<T>.Description(meaning, defaultDescription), defaultDescription == Field<T>.Required),
+            Meaning = meaning,
+            DefaultText = defaultDescription,
+            Scope = scope,
+            Read = read,
+            Write = write,
+        });
+
+    /// <summary>Adds a stored field that files express through other keys.</summary>
+    public RecordCodec<T> AddStored<TValue>(string name, FieldCodec<TValue> codec, Func<T, TValue> get, Func<T, TValue, T> set, uint always = 0, uint since = 0, bool isHotReloadable = false)
+    {
+        bool IsSame(T one, T other) => codec.IsSame(get(one), get(other));
+        return Add(new Field<T>
+        {
+            StoredName = name,
+            Since = always + since,
+            IsHotReloadable = isHotReloadable,
+            IsSame = IsSame,
+            Reset = record => set(record, get(empty)),
+            Load = (record, row) => always > 0 || row.Has(name) ? set(record, codec.Load(row, name)) : record,
+            Store = (record, row) =>
+            {
+                if (always > 0 || !IsSame(record, empty))
+                {
+                    codec.Store(row, name, get(record));
+                }
+            },
+            RequiredVersion = (stored, newest) => stored.ValueKind == JsonValueKind.Null ? 1 : codec.RequiredVersion(stored, newest),
+        });
+    }
+
+    public override T Read(YamlNode node) => Read(node, empty);
+
+    public override T Read(YamlNode node, T defaultValue)
+    {
+        var file = node as YamlMap ?? YamlNodes.Map((_fields[0].Key!.Name, node));
+        return _fields.Aggregate(IgnoresInheritedDefaults ? empty : defaultValue, (record, field) => field.Read(record, file));
+    }
+
+    public override YamlNode Write(T value) => Write(value, empty) ?? YamlNodes.EmptyMap;
+
+    public override YamlNode? Write(T value, T defaultValue)
+    {
+        var entries = Entries(value, defaultValue);
+        return HasShortForm && entries.Entries is [var (key, only)] && key.Value == _fields[0].Key!.Name ? only : entries.OrNull();
+    }
+
+    public YamlMap Entries(T value, T defaultValue) => YamlNodes.Map(_fields.Where(field => field.Key is not null).Select(field => (field.Key!.Name, field.Write(value, defaultValue))));
+
+    public T Load(RowReader row) => _fields.Aggregate(empty, (record, field) => field.Load(record, row));
+
+    public override T Load(RowReader row, string name) => Load(row.Object(name));
+
+    public CanonicalJson Stored(T value)
+    {
+        var row = new CanonicalJson();
+        Store(row, value);
+        return row;
+    }
+
+    public override void Store(CanonicalJson row, string name, T value)
+    {
+        row.BeginObject(name);
+        Store(row, value);
+        row.EndObject();
+    }
+
+    public override bool IsSame(T one, T other) => ReferenceEquals(one, other) || _fields.TrueForAll(field => field.IsSame(one, other));
+
+    public override uint RequiredVersion(JsonElement stored, uint newest) => stored.EnumerateObject().Aggregate(1u, (required, item) => Math.Max(required, RequiredVersionOf(item, newest)));
+
+    private uint RequiredVersionOf(JsonProperty item, uint newest) =>
+        _fields.Find(field => field.StoredName == item.Name) is { Since: > 0 } known ? Math.Max(known.Since, known.RequiredVersion(item.Value, newest)) : newest;
+
+    private void Store(CanonicalJson row, T value) => _fields.ForEach(field => field.Store(value, row));
+
+    /// <summary>
+    /// Formats a default for the manual: numbers as they are, other text as code, and an empty string if there is no value.
+    /// </summary>
+    private static string FormatDefault(YamlNode value) => value switch
+    {
+        YamlText { Value: { Length: > 0 } text } => text.All(char.IsAsciiDigit) ? text : $"`{text}`",
+        YamlList { Items: { Count: > 0 } items } => $"`[{string.Join(", ", items.OfType<YamlText>().Select(item => item.Value))}]`",
+        _ => "",
+    };
+
+    private RecordCodec<T> Add(Field<T> field)
+    {
+        _fields.Add(field);
+        return this;
+    }
+}

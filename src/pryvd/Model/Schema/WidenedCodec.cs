@@ -1,0 +1,36 @@
+using System.Text.Json;
+using Pryvd.Model.Rows;
+
+namespace Pryvd.Model.Schema;
+
+/// <summary>A form of which nodes of 0.3 take less. Until 0.6: what they would refuse needs command set 4.</summary>
+/// <param name="codec">It.</param>
+/// <param name="isLegacyCompatible">Whether they take a stored value, too.</param>
+internal sealed class WidenedCodec<T>(FieldCodec<T> codec, Func<JsonElement, bool> isLegacyCompatible) : FieldCodec<T>
+{
+    public override ValueSchema Schema => codec.Schema;
+
+    public override T Read(YamlNode node) => codec.Read(node);
+
+    public override T Read(YamlNode node, T defaultValue) => codec.Read(node, defaultValue);
+
+    public override YamlNode Write(T value) => codec.Write(value);
+
+    public override YamlNode? Write(T value, T defaultValue) => codec.Write(value, defaultValue);
+
+    public override T Load(RowReader row, string name) => codec.Load(row, name);
+
+    public override void Store(CanonicalJson row, string name, T value) => codec.Store(row, name, value);
+
+    public override bool IsSame(T one, T other) => codec.IsSame(one, other);
+
+    public override uint RequiredVersion(JsonElement stored, uint newest) => Math.Max(codec.RequiredVersion(stored, newest), isLegacyCompatible(stored) ? 1u : 4u);
+}
+
+internal static class WidenedCodecExtensions
+{
+    /// <summary>Makes numbers above the old limit require the newest command set.</summary>
+    /// <param name="codec">The codec for the number.</param>
+    /// <param name="legacyMax">The highest value that nodes of 0.3 accept.</param>
+    public static FieldCodec<int> WithLegacyMax(this FieldCodec<int> codec, int legacyMax) => new WidenedCodec<int>(codec, stored => stored.GetInt64() <= legacyMax);
+}

@@ -1,0 +1,86 @@
+using System.Collections.Concurrent;
+using Grpc.Core;
+using Pryvd.Hosting;
+
+namespace Pryvd.Peers.Addresses;
+
+/// <summary>
+/// The addresses at which nodes were actually reached. They may differ from the cluster's record, which is outdated until a
+/// leader updates it and holds only one address for a machine in two networks. A node reports its address when it connects, and
+/// members pass it on. The source need not be verified, because every connection checks the node's certificate.
+/// </summary>
+public sealed class PeerAddressCache
+{
+    private const int MaxAddressesPerNode = 3;
+
+    private readonly ConcurrentDictionary<string, Observation> _observations = new();
+
+    /// <summary>
+    /// Returns the addresses to try, the most likely first. A changed record takes precedence over earlier observations.
+    /// </summary>
+    public IReadOnlyList<string> CandidatesFor(string node, string recorded)
+    {
+        if (!_observations.TryGetValue(node, out var observed))
+        {
+            return [recorded];
+        }
+
+        return observed.Recorded == recorded ? [.. observed.Addresses.Append(recorded).Distinct()] : [.. observed.Addresses.Prepend(recorded).Distinct()];
+    }
+
+    /// <summary>The nodes whose observed address differs from the recorded one.</summary>
+    public IEnumerable<(string Node, string Recorded, string Address)> Moved =>
+        _observations.Select(item => (item.Key, item.Value.Recorded, Address: item.Value.Addresses[0])).Where(item => item.Address != item.Recorded);
+
+    /// <summary>Records an address that the node itself reported. Returns true if its preferred address has changed.</summary>
+    public bool RecordSelfReported(string node, string address, string recorded)
+    {
+        var known = CandidatesFor(node, recorded);
+        if (!IsAddress(address))
+        {
+            return false;
+        }
+
+        Put(node, recorded, [address, .. known.Where(other => other != address)]);
+        return known[0] != address;
+    }
+
+    /// <summary>Records an address that another member reported for the node.</summary>
+    public void AddHint(string node, string address, string recorded)
+    {
+        var known = CandidatesFor(node, recorded);
+        if (!known.Contains(address) && IsAddress(address))
+        {
+            Put(node, recorded, [.. known.Take(MaxAddressesPerNode - 1), address]);
+        }
+    }
+
+    /// <summary>Tries a node's addresses in turn and remembers the one that answered.</summary>
+    /// <exception cref="RpcException">No address answered. This is the error of the most likely one.</exception>
+    public async Task<T> DialAsync<T>(string node, string recorded, Func<string, Task<T>> dial)
+    {
+        RpcException? first = null;
+        foreach (var address in CandidatesFor(node, recorded))
+        {
+            try
+            {
+                var answered = await dial(address);
+                Put(node, recorded, [address]);
+                return answered;
+            }
+            catch (RpcException failure)
+            {
+                first ??= failure;
+            }
+        }
+
+        throw first!;
+    }
+
+    /// <summary>Dialing a malformed address would throw exceptions that callers do not expect.</summary>
+    private static bool IsAddress(string text) => HostAndPort.Parse(text, DaemonOptions.DefaultPeerPort) is not null;
+
+    private void Put(string node, string recorded, IEnumerable<string> addresses) => _observations[node] = new Observation(recorded, [.. addresses.Take(MaxAddressesPerNode)]);
+
+    private sealed record Observation(string Recorded, IReadOnlyList<string> Addresses);
+}

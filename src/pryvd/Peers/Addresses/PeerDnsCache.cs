@@ -1,0 +1,50 @@
+using System.Net;
+using System.Net.Sockets;
+using Pryvd.Hosting;
+
+namespace Pryvd.Peers.Addresses;
+
+/// <summary>
+/// Caches the IP addresses of peers for the address check that runs every second. Connections do not use this cache and resolve
+/// the name each time.
+/// </summary>
+internal sealed class PeerDnsCache(TimeProvider clock)
+{
+    private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
+
+    private Dictionary<string, (long At, IPAddress? Address)> _cache = [];
+
+    /// <param name="peers">The host:port of each peer.</param>
+    /// <returns>One address per host, or null if its name does not resolve.</returns>
+    public async Task<IReadOnlyList<IPAddress?>> ResolveAsync(IReadOnlyCollection<string> peers)
+    {
+        var fresh = new Dictionary<string, (long At, IPAddress? Address)>();
+        foreach (var host in peers.Select(peer => HostAndPort.Parse(peer, DaemonOptions.DefaultPeerPort)?.Host ?? ""))
+        {
+            fresh[host] = _cache.TryGetValue(host, out var cached) && clock.GetElapsedTime(cached.At) < Ttl
+                ? cached
+                : (clock.GetTimestamp(), await ResolveAsync(host));
+        }
+
+        _cache = fresh;
+        return [.. fresh.Values.Select(item => item.Address)];
+    }
+
+    private static async Task<IPAddress?> ResolveAsync(string host)
+    {
+        if (IPAddress.TryParse(host, out var literal))
+        {
+            return literal;
+        }
+
+        try
+        {
+            // Debian's /etc/hosts maps the machine's own name to 127.0.1.1, ahead of its real address.
+            return (await Dns.GetHostAddressesAsync(host)).OrderBy(IPAddress.IsLoopback).FirstOrDefault();
+        }
+        catch (Exception failure) when (failure is SocketException or ArgumentException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,174 @@
+using System.Collections.Frozen;
+using System.Net;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Users;
+
+namespace Pryvd.ServiceDns;
+
+/// <summary>
+/// All DNS names that the routes define, for one snapshot of the state. Each host name of a route is its own zone.
+/// </summary>
+internal sealed class NameTable
+{
+    /// <summary>Limits of the DNS wire format.</summary>
+    private const int MaxNameLength = 253;
+    private const int MaxLabelLength = 63;
+
+    private readonly Dictionary<string, Entry> _building = new(StringComparer.Ordinal);
+    private readonly FrozenSet<string> _zones;
+    private readonly FrozenDictionary<string, Entry> _names;
+
+    /// <summary>
+    /// Names that have other names below them. They exist but have no records (RFC 8020), because a resolver that gets NXDOMAIN
+    /// for a name asks for none below it.
+    /// </summary>
+    private readonly FrozenSet<string> _emptyNonTerminals;
+
+    /// <summary>Maps each per-user host pattern to its component.</summary>
+    private readonly Dictionary<string, string> _components = new(StringComparer.Ordinal);
+    private readonly Dictionary<InstanceId, Entry> _homes = [];
+    private readonly Func<string, string, InstanceId?> _homeOf;
+
+    /// <param name="addresses">The addresses of each node, by its host.</param>
+    /// <param name="homeOf">Returns a user's instance, by component and user key.</param>
+    public NameTable(ClusterState state, IReadOnlyDictionary<string, IPAddress[]> addresses, Func<string, string, InstanceId?> homeOf)
+    {
+        _homeOf = homeOf;
+        var routes = RouteTable.Build(state);
+        var txtVariables = state.Vars.InScope(VarScope.Cluster).Where(item => item.Name.Key.StartsWith(TextPrefix, StringComparison.Ordinal) && item is { IsSecret: false, Deleted: false }).ToList();
+        _zones = routes.Select(route => HostPattern.Zone(route.Host)).Concat(txtVariables.Select(NameOf)).ToFrozenSet(StringComparer.Ordinal);
+        foreach (var route in routes)
+        {
+            var host = HostPattern.ToWildcard(route.Host);
+            GetOrAdd(host);
+            GetOrAdd(HostPattern.Zone(route.Host));
+            foreach (var target in route.Targets.Count > 0 ? route.Targets : route.AllTargets.DistinctBy(target => target.Instance))
+            {
+                Add(host, target, state.Running.Assignments.Find(target.Instance)?.Spec, addresses[target.Address]);
+            }
+
+            if (HostPattern.IsPerUser(route.Host))
+            {
+                // Prefer the component of the running instances, which keep their names even if the component now declares
+                // others.
+                if ((route.AllTargets.Select(target => target.Instance.Component).FirstOrDefault() ?? OwnerOf(state, route.Host)) is { } component)
+                {
+                    _components[host] = component;
+                }
+
+                foreach (var target in route.AllTargets)
+                {
+                    _homes.TryAdd(target.Instance.First, new Entry());
+                    _homes[target.Instance.First].Addresses.UnionWith(addresses[target.Address]);
+                }
+            }
+        }
+
+        txtVariables.ForEach(item => GetOrAdd(NameOf(item)).TxtValues.UnionWith(TxtValuesOf(item.Json)));
+        _names = _building.ToFrozenDictionary(StringComparer.Ordinal);
+        _emptyNonTerminals = _names.Keys.SelectMany(HostPattern.MatchingWildcards).Select(HostPattern.Zone).ToFrozenSet(StringComparer.Ordinal);
+    }
+
+    private static string? OwnerOf(ClusterState state, string host) =>
+        state.Running.Components.Values.FirstOrDefault(component => component.Spec.Routes.Any(route => route.Host == host))?.Name;
+
+    /// <summary>
+    /// Prefix of the variables that are served as TXT records under the rest of their key. Certificate authorities query these.
+    /// </summary>
+    private const string TextPrefix = "dns_txt.";
+
+    private static string NameOf(ExtraVar item) => item.Name.Key[TextPrefix.Length..].ToLowerInvariant();
+
+    /// <summary>Each line is one record, because a certificate for both a name and its wildcard needs two at once.</summary>
+    private static IEnumerable<string> TxtValuesOf(string json) => ExtraVar.Unquote(json).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+
+    /// <summary>Returns the longest zone that contains the name, or null if this server has none.</summary>
+    public string? ZoneOf(string name)
+    {
+        for (var rest = name; ; rest = rest[(rest.IndexOf('.', StringComparison.Ordinal) + 1)..])
+        {
+            if (_zones.Contains(rest))
+            {
+                return rest;
+            }
+
+            if (!rest.Contains('.', StringComparison.Ordinal))
+            {
+                return null;
+            }
+        }
+    }
+
+    /// <summary>Null for a name that does not exist.</summary>
+    public Entry? Find(string name) => _names.GetValueOrDefault(name) ?? HostPattern.MatchingWildcards(name).Select(pattern => FindByPattern(name, pattern)).FirstOrDefault(entry => entry is not null)
+        ?? (_emptyNonTerminals.Contains(name) ? new Entry() : null);
+
+    /// <summary>
+    /// A user's name resolves to the user's home instance, or to no address while that is not serving. Names of unknown users do
+    /// not exist.
+    /// </summary>
+    private Entry? FindByPattern(string name, string pattern)
+    {
+        if (!_components.TryGetValue(pattern, out var component))
+        {
+            return _names.GetValueOrDefault(pattern);
+        }
+
+        if (_homeOf(component, UserName.KeyOf(name[..^(pattern.Length - 1)])) is not { } home)
+        {
+            return null;
+        }
+
+        return _homes.GetValueOrDefault(home) ?? new Entry();
+    }
+
+    /// <summary>
+    /// Adds the records for a target: core.example gets addresses and SRV records, _http._tcp.core.example the SRV records of the
+    /// port http, and n1.core.example the addresses of node n1.
+    /// </summary>
+    private void Add(string host, RouteTarget target, ComponentSpec? spec, IPAddress[] addresses)
+    {
+        var node = $"{target.Node}.{host}";
+        if (HostPattern.IsPattern(host) || !IsName(node))
+        {
+            GetOrAdd(host).Addresses.UnionWith(addresses);
+            return;
+        }
+
+        var service = (node, target.Port);
+        GetOrAdd(host).Addresses.UnionWith(addresses);
+        GetOrAdd(host).Services.Add(service);
+        foreach (var port in spec?.Routes.Where(route => HostPattern.ToWildcard(HostPattern.ForInstance(route.Host, target.Instance)) == host).Select(route => route.Port) ?? [])
+        {
+            GetOrAdd($"_{port}._tcp.{host}").Services.Add(service);
+        }
+
+        if (!_zones.Contains(node))
+        {
+            GetOrAdd(node).Addresses.UnionWith(addresses);
+        }
+    }
+
+    private static bool IsName(string name) => name.Length <= MaxNameLength && name.Split('.').All(label => label.Length is > 0 and <= MaxLabelLength);
+
+    private Entry GetOrAdd(string name)
+    {
+        if (!_building.TryGetValue(name, out var entry))
+        {
+            _building[name] = entry = new Entry();
+        }
+
+        return entry;
+    }
+
+    /// <summary>The records of a name. If all are empty, the name exists but has no healthy instance.</summary>
+    internal sealed class Entry
+    {
+        public HashSet<IPAddress> Addresses { get; } = [];
+
+        public HashSet<(string Target, int Port)> Services { get; } = [];
+
+        public HashSet<string> TxtValues { get; } = [];
+    }
+}

@@ -1,0 +1,111 @@
+using Pryv.Consensus;
+
+namespace Pryvd.Sessions.Observer;
+
+/// <summary>
+/// In-memory ring buffer of the most recently applied entries. Observers that keep up are served from it without disk reads.
+/// </summary>
+/// <param name="applied">The applied index at creation.</param>
+/// <param name="onlyWhileRead">True if there is also a log that can serve new readers. Entries are then kept only while there are
+/// readers: holding unread entries for a second or two, copied by every garbage collection, cost a loaded cluster 6 % of its
+/// write throughput.</param>
+/// <param name="maxEntries">Maximum number of entries.</param>
+/// <param name="maxBytes">Maximum total size of the entries.</param>
+internal sealed class AppliedTail(
+    LogIndex applied, bool onlyWhileRead, int maxEntries = AppliedTail.DefaultEntries, long maxBytes = AppliedTail.DefaultBytes)
+{
+    private const int DefaultEntries = 16_384;
+    private const long DefaultBytes = 8 << 20;
+
+    private readonly Lock _gate = new();
+    private readonly Entry?[] _ring = new Entry?[maxEntries];
+    private LogIndex _last = applied;
+    private int _count;
+    private long _bytes;
+
+    /// <summary>Number of entries added since the last read.</summary>
+    private long _unread = onlyWhileRead ? maxEntries : 0;
+
+    public void Add(IReadOnlyList<Entry> entries)
+    {
+        lock (_gate)
+        {
+            _unread += entries.Count;
+            if (onlyWhileRead && _unread > maxEntries)
+            {
+                DropAll();
+                _last += entries.Count;
+                return;
+            }
+
+            foreach (var entry in entries)
+            {
+                if (_count == maxEntries)
+                {
+                    DropOldest();
+                }
+
+                At(entry.Index) = entry;
+                (_last, _count, _bytes) = (entry.Index, _count + 1, _bytes + entry.Size);
+            }
+
+            while (_bytes > maxBytes)
+            {
+                DropOldest();
+            }
+        }
+    }
+
+    /// <summary>Empties the buffer after a snapshot has replaced the state.</summary>
+    public void Clear(LogIndex snapshot)
+    {
+        lock (_gate)
+        {
+            DropAll();
+            _last = snapshot;
+        }
+    }
+
+    /// <summary>
+    /// Returns the entries after an index, at least one if there are any, or null if the next entry is no longer buffered. An
+    /// entry appears here shortly after it becomes visible in the state.
+    /// </summary>
+    public IReadOnlyList<Entry>? TryRead(LogIndex after, int remainingBytes)
+    {
+        lock (_gate)
+        {
+            _unread = 0;
+            if (after < _last - _count)
+            {
+                return null;
+            }
+
+            var found = new List<Entry>();
+            for (var index = after.Next(); index <= _last && (found.Count == 0 || remainingBytes >= At(index)!.Size); index = index.Next())
+            {
+                found.Add(At(index)!);
+                remainingBytes -= At(index)!.Size;
+            }
+
+            return found;
+        }
+    }
+
+    private void DropAll()
+    {
+        if (_count > 0)
+        {
+            Array.Clear(_ring);
+            (_count, _bytes) = (0, 0);
+        }
+    }
+
+    private ref Entry? At(LogIndex index) => ref _ring[index.Value % maxEntries];
+
+    private void DropOldest()
+    {
+        ref var oldest = ref At(_last - (_count - 1));
+        (_count, _bytes) = (_count - 1, _bytes - oldest!.Size);
+        oldest = null;
+    }
+}

@@ -1,0 +1,35 @@
+using System.Globalization;
+using System.Text;
+using Pryv.Consensus;
+using Pryvd.Hosting;
+
+namespace Pryvd.Sessions.Observer;
+
+/// <summary>
+/// The file that marks the state in a data directory as an observer's, and records its epoch. Members have a log instead.
+/// </summary>
+internal static class ObserverMarker
+{
+    private const string Header = "pryvd observer, epoch ";
+
+    public static Epoch? Read(DataFolder folder)
+    {
+        if (!File.Exists(folder.ObserverPath))
+        {
+            return null;
+        }
+
+        var text = File.ReadAllText(folder.ObserverPath);
+        return text.StartsWith(Header, StringComparison.Ordinal) && long.TryParse(text.AsSpan(Header.Length).Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var epoch)
+            ? new Epoch(epoch)
+            : throw new SessionException($"{folder.ObserverPath} has invalid content. Delete it, and the node will fetch its state from its peers again.");
+    }
+
+    public static void Write(DataFolder folder, Epoch epoch)
+    {
+        DurableFile.CreateFolder(folder.Path);
+        DurableFile.Write(
+            folder.ObserverPath, Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Header}{epoch.Value}\n")),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite);
+    }
+}

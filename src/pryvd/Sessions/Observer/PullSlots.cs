@@ -1,0 +1,111 @@
+namespace Pryvd.Sessions.Observer;
+
+/// <summary>
+/// Tracks the observers that are pulling from this node. An observer that reconnects replaces its previous stream, which may be
+/// broken without having noticed.
+/// </summary>
+internal sealed class PullSlots
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, Slot> _taken = new(StringComparer.Ordinal);
+
+    // Also counts replaced slots: their streams end asynchronously and still use resources that the session disposes.
+    private int _open;
+    private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private bool _closed;
+
+    /// <summary>The ids of the nodes being served.</summary>
+    public IReadOnlyList<string> Children
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _taken.Keys];
+            }
+        }
+    }
+
+    /// <summary>Returns a slot, or null if all slots are in use or the session is closing.</summary>
+    public Slot? TryAcquire(string child, int capacity)
+    {
+        lock (_gate)
+        {
+            if (_closed || (!_taken.ContainsKey(child) && _taken.Count >= capacity))
+            {
+                return null;
+            }
+
+            if (_taken.Remove(child, out var previous))
+            {
+                previous.End();
+            }
+
+            _open++;
+            return _taken[child] = new Slot(this, child);
+        }
+    }
+
+    /// <summary>Ends the streams that exceed a reduced capacity.</summary>
+    public void Shrink(int capacity)
+    {
+        lock (_gate)
+        {
+            foreach (var slot in _taken.Values.Skip(capacity).ToList())
+            {
+                slot.End();
+            }
+        }
+    }
+
+    /// <summary>Ends all streams and waits for them to finish.</summary>
+    public async Task CloseAsync()
+    {
+        lock (_gate)
+        {
+            _closed = true;
+            foreach (var slot in _taken.Values)
+            {
+                slot.End();
+            }
+
+            if (_open == 0)
+            {
+                _empty.TrySetResult();
+            }
+        }
+
+        await _empty.Task;
+    }
+
+    private void Release(Slot slot)
+    {
+        lock (_gate)
+        {
+            if (_taken.GetValueOrDefault(slot.Child) == slot)
+            {
+                _taken.Remove(slot.Child);
+            }
+
+            if (--_open == 0 && _closed)
+            {
+                _empty.TrySetResult();
+            }
+        }
+    }
+
+    /// <summary>The slot that one observer occupies.</summary>
+    internal sealed class Slot(PullSlots slots, string child) : IDisposable
+    {
+        private readonly CancellationTokenSource _ended = new();
+
+        public string Child => child;
+
+        /// <summary>Cancelled when the slot is reclaimed.</summary>
+        public CancellationToken Ended => _ended.Token;
+
+        public void End() => _ended.Cancel();
+
+        public void Dispose() => slots.Release(this);
+    }
+}
